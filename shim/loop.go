@@ -3,6 +3,7 @@ package shim
 import (
 	"bytes"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -43,6 +44,7 @@ type shim struct {
 	stillLogging   []*run          // forgotten runs whose pipes still have a writer
 	zombies        int             // number of main processes deliberately left unreaped
 	unsentPipes    []*run          // runs whose pipes have not been sent to the supervisor yet
+	downServers    map[string]bool // directories of the servers whose last run has exited; see read_only.go
 	pidfds         map[int]int     // by pid, for processes that are not the shim's children
 	recheck        bool            // an orphan or a run has exited: reevaluate sweeping, lingering and clearing
 	reapDue        bool            // a child has exited
@@ -234,6 +236,9 @@ func (s *shim) handleSignals() {
 		s.reapDue = true
 	}
 }
+
+// second is a second in nanoseconds, the unit of the shim's times and durations.
+const second = int64(time.Second)
 
 // never is a deadline that never expires.
 const never = int64(1<<63 - 1)

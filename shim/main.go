@@ -70,7 +70,7 @@ func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, i
 	s := &shim{
 		dir: dir, pid: syscall.Getpid(), uid: syscall.Geteuid(), tid: syscall.Getpid(),
 		runs: map[string]*run{}, mains: map[int]*run{}, orphans: map[int]orphan{}, pidfds: map[int]int{},
-		unsignaled: map[int]uint64{},
+		unsignaled: map[int]uint64{}, downServers: map[string]bool{},
 	}
 	s.conn.fd = -1
 	s.needsTrim = true

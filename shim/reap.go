@@ -157,6 +157,7 @@ func (s *shim) finishRun(r *run) {
 	s.drainNotify(r)
 	left := s.countOrphans(r)
 	s.fillFinalStatus(r, left)
+	s.recordServerExit(r)
 	err := s.replaceStatus(r, left == 0)
 	if err != nil && !r.statusFailed {
 		logs.PrintError(err.Error())
@@ -166,6 +167,9 @@ func (s *shim) finishRun(r *run) {
 		// A supervisor exits at its first failed write, but one without checks may never write.
 		// While it lives, readers trust the journal, in which this run would go on forever.
 		sendSignal(s.supervisor.pid, syscall.SIGKILL)
+	}
+	if readOnly {
+		s.stopIfDead()
 	}
 	unrecordable := errors.Is(err, syscall.ENOENT) || (readOnly && s.shutdown.phase != phaseNone)
 	r.statusFailed = err != nil && !unrecordable

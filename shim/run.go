@@ -20,6 +20,10 @@ type run struct {
 
 	output logs.Output
 
+	server    bool // see protocol.Spec.Server
+	daemon    bool // see protocol.Spec.Daemon
+	ephemeral bool // see protocol.Spec.Ephemeral
+
 	wantsNotify   bool // its spec requests a $NOTIFY_SOCKET
 	sharesNotify  bool // see protocol.Spec.NotifyShared
 	wantsWatchdog bool // its spec requests a watchdog file

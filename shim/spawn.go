@@ -69,6 +69,9 @@ func (s *shim) readSpec(r *run) error {
 		return err
 	}
 	spec := s.plan.Spec()
+	r.server = spec.Server
+	r.daemon = spec.Daemon
+	r.ephemeral = spec.Ephemeral
 	r.wantsNotify = spec.Notify
 	r.sharesNotify = spec.NotifyShared
 	r.wantsWatchdog = spec.Watchdog
@@ -135,6 +138,7 @@ func (s *shim) fork(r *run, child int) error {
 		return err
 	}
 	s.runs[r.dir], s.mains[pid] = r, r
+	delete(s.downServers, r.processDir())
 	s.sharePipes(r)
 	spawn.SendGoAhead(r.handshakeFd)
 	return nil

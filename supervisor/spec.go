@@ -23,6 +23,9 @@ func (l *launchedTask) spec(m *machine.Machine, id task.RunID) (protocol.Spec, e
 	}
 	spec, err := l.specWithoutCommand(m, p, id)
 	spec.Args = args
+	spec.Server = m.IsServer(id.Process)
+	spec.Daemon = p.Daemon
+	spec.Ephemeral = p.Ephemeral
 	return spec, err
 }
 

@@ -79,6 +79,9 @@
 //	notify       1: create a $NOTIFY_SOCKET
 //	notify_shared 1: give it mode 0666, in a directory with mode 0700; older shims ignore this
 //	watchdog     1: write the watchdog file
+//	server       1: the task does not serve while this process is down; older shims ignore this and the next two
+//	daemon       1: the process is down even after an exit with status 0
+//	ephemeral    1: the process does not keep the task alive
 //	cwd          absolute
 //	user         name, for error messages
 //	umask        decimal

@@ -38,6 +38,11 @@ type Spec struct {
 	NotifyShared bool // any user may write to the socket, but only the shim's can reach it on the host
 	Watchdog     bool // update the watchdog file on each WATCHDOG=1
 
+	// These tell a contained shim whether its task is dead, if a read-only disk leaves it without a supervisor.
+	Server    bool // the task does not serve while the process is down
+	Daemon    bool // the process is down even after an exit with status 0
+	Ephemeral bool // the process does not keep the task alive
+
 	Group   string   // directory of the v2 cgroup to start in; empty means the shim's cgroup
 	Joins   []string // cgroup.procs files of v1 cgroups to join before any user code runs
 	Rlimits []int    // triples of resource (RLIMIT_*), soft and hard limit; -1 is unlimited. Empty means the shim's limits, with its original RLIMIT_NOFILE
@@ -103,6 +108,9 @@ func (s *Spec) visitFields(f *fieldCodec) {
 	f.flag("notify", &s.Notify)
 	f.flag("notify_shared", &s.NotifyShared)
 	f.flag("watchdog", &s.Watchdog)
+	f.flag("server", &s.Server)
+	f.flag("daemon", &s.Daemon)
+	f.flag("ephemeral", &s.Ephemeral)
 	f.text("cwd", &s.Cwd)
 	f.flag("cwd_asked", &s.CwdExplicit)
 	f.text("user", &s.User)

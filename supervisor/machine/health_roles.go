@@ -68,6 +68,13 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 	}
 }
 
+// IsServer reports whether a process has a check or uses a named port, and is neither ephemeral nor
+// expected to finish while the task continues.
+func (m *Machine) IsServer(name string) bool {
+	p := &m.procs[m.index[name]]
+	return p.role.serves && p.required() && !p.role.oneShot && !p.completionAwaited()
+}
+
 // sharedVariables returns the environment variables that have the same value in every process, as
 // those from the task's env do. It returns nil if the task has only one process.
 func (m *Machine) sharedVariables() map[string]string {

@@ -72,7 +72,7 @@ func newFixture(t *testing.T, change ...func(*minimesos.Config)) *fixture {
 	f.cluster = mesostest.Start(t, f.config)
 	t.Cleanup(func() {
 		f.waitForExecutors()
-		if err := f.cluster.Close(); err != nil {
+		if err := f.cluster.Close(); err != nil && !errors.Is(err, syscall.EROFS) { // see mesostest.Disk
 			t.Error(err)
 		}
 		f.checkNoLeaks()

@@ -22,11 +22,8 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/resources"
 
 	"github.com/dewarhq/dewar/local/minimesos"
-	"github.com/dewarhq/dewar/sandbox"
-	"github.com/dewarhq/dewar/sandbox/cgroup"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/idleexecutor"
 	"github.com/dewarhq/dewar/test/support/mesostest"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -130,10 +127,10 @@ func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture
 	}
 	cluster := mesostest.Start(t, c)
 	t.Cleanup(func() {
-		if err := cluster.Close(); err != nil {
+		if err := cluster.Close(); err != nil && !errors.Is(err, syscall.EROFS) { // see mesostest.Disk
 			t.Error(err)
 		}
-		removeCgroups(t, c.Dir)
+		mesostest.RemoveTaskCgroups(t, filepath.Join(c.Dir, "agent-*"))
 	})
 	f := &fixture{T: t, Cluster: cluster, Client: &client.Client{RetryTimeout: waitTimeout}, rng: soak.NewRand(t)}
 	if idleExecutors {
@@ -159,32 +156,6 @@ func (f *fixture) queryMaster(call string) *operatorapi.Response {
 		f.Fatalf("%s: %s: %v", call, resp.Status, err)
 	}
 	return &result
-}
-
-// removeCgroups removes the cgroups of tasks whose container was destroyed, as
-// dewar gc does on an agent's host.
-func removeCgroups(t *testing.T, dir string) {
-	runs, err := filepath.Glob(filepath.Join(dir, "agent-*/slaves/*/frameworks/*/executors/*/runs/*"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, run := range runs {
-		g, found, err := sandbox.ReadCgroups(task.Dir(run))
-		if err != nil || !found {
-			continue // it had none, or its directory has gone meanwhile
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-		tree := cgroup.Open(g.Location)
-		err = tree.Remove(ctx)
-		for err != nil && ctx.Err() == nil { // a killed process may still be exiting
-			time.Sleep(10 * time.Millisecond)
-			err = tree.Remove(ctx)
-		}
-		if err != nil {
-			t.Error(err)
-		}
-		cancel()
-	}
 }
 
 // newNode returns another node of the scheduler, which is not started.
