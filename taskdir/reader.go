@@ -215,6 +215,7 @@ func (r *taskReader) view(holders LockHolders, holdersErr error) *View {
 		v.State = r.machine.State()
 		v.endSynthesized = true
 	}
+	v.FormerSupervisor = v.findFormerSupervisor()
 	v.ReadOnly = !v.Finished() && v.Supervisor == 0 && !v.holdersUnknown && r.launch != nil && disk.IsReadOnly(string(r.dir))
 	if v.ReadOnly {
 		v.forgetGoodHealth()

@@ -33,6 +33,10 @@ type View struct {
 	Shim       int // PID of the shim, or 0 if it is not running
 	Supervisor int // PID of the supervisor, or 0 if it is not running
 
+	// FormerSupervisor is the last supervisor if it has released the task, but is still running. That is
+	// normal for a moment.
+	FormerSupervisor *proc.Stat
+
 	CrashLoop   *CrashLoop   // why the supervisor keeps failing, or nil
 	StopRequest *StopRequest // a stored request to stop the task, or nil
 	Rebooted    bool         // the host has rebooted since the launch or since a supervisor last took over
@@ -231,6 +235,9 @@ func (v *View) Condition() string {
 		return fmt.Sprintf("%s, but the task has had no supervisor since the host rebooted; run \"dewar resume %s\"", v.stage(), v.ID)
 	case v.Unsupervised():
 		return fmt.Sprintf("%s, but the task has no supervisor; run \"dewar resume %s\"", v.stage(), v.ID)
+	case v.FormerSupervisor != nil:
+		problem, fix := v.DescribeFormerSupervisor()
+		return fmt.Sprintf("%s, but %s; %s", v.stage(), problem, fix)
 	case v.CrashLoop != nil:
 		return fmt.Sprintf("%s; %s", v.stage(), v.SupervisorFailure())
 	case v.Supervisor == 0 && !v.holdersUnknown:

@@ -3,3 +3,5 @@
 package daemon
 
 func crashHook() func(point string) { return nil }
+
+func exitHook() {}

@@ -5,6 +5,7 @@ package daemon
 import (
 	"os"
 	"strconv"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -38,6 +39,12 @@ func crashHook() func(point string) {
 			select {} // the signal will arrive
 		}
 	}
+}
+
+// exitHook makes a supervisor that has released its task hang for the duration in DEWAR_EXIT_DELAY.
+func exitHook() {
+	delay, _ := time.ParseDuration(os.Getenv("DEWAR_EXIT_DELAY"))
+	time.Sleep(delay)
 }
 
 // writeMark writes one byte and reports whether that succeeded.

@@ -64,7 +64,9 @@ func Main(version string, args []string) int {
 	case s.dir == "":
 		return exitStatus(errors.Join(err, fmt.Errorf("%w: missing task directory; see dewar-executor --help", supervisor.ErrUsage)))
 	}
-	return exitStatus(runTask(s, args, err))
+	err = runTask(s, args, err)
+	exitHook()
+	return exitStatus(err)
 }
 
 // runTask runs the task. Invalid settings are fatal only if there is no task yet, and are

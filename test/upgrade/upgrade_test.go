@@ -25,6 +25,7 @@ type fixture struct {
 	testing.TB
 	bin  string
 	root string
+	env  []string // more variables for dewar, and so for the task's shim and supervisor
 }
 
 // start runs a task with this shim and this supervisor.
@@ -77,6 +78,7 @@ func (f *fixture) run(args ...string) (int, string) {
 	f.Helper()
 	cmd := exec.Command(programs.Path(f, "dewar"), append([]string{"--root", f.root}, args...)...)
 	cmd.Env = append(os.Environ(), "DEWAR_LIBEXEC="+f.bin)
+	cmd.Env = append(cmd.Env, f.env...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	if err != nil && !errors.As(err, new(*exec.ExitError)) {

@@ -63,6 +63,9 @@ func Problems(v *taskdir.View, now time.Time) []Problem {
 	} else if v.Unsupervised() {
 		problems = append(problems, orphanProblem(v))
 	}
+	if v.FormerSupervisor != nil {
+		add(v.DescribeFormerSupervisor())
+	}
 	if v.CrashLoop != nil && !v.Finished() && !v.ReadOnly {
 		add(describeSupervisorFailure(v, now), "see "+v.Dir.SupervisorLog())
 	}
