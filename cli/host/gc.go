@@ -20,7 +20,9 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/sandbox/image"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/claim"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -55,7 +57,8 @@ artifacts unused for as long. The artifacts of active tasks are kept. Those that
 task has are also removed if they do not fit into --max-size.
 
 Tasks that are active or in an unknown state, or that still have a shim or supervisor, are kept.
-Mesos tasks are removed by the agent; this command only stops orphaned ones and removes leftover cgroups.`,
+Mesos tasks are removed by the agent; this command only stops orphaned ones, and removes
+the cgroups and sockets that killed containers have left.`,
 		Example: `  dewar gc --max-age 7d
   dewar gc --max-size 10GB --dry-run`,
 		Args: cmdutil.NoArgs,
@@ -180,8 +183,8 @@ func (o *gcOptions) stopOrphans(ctx context.Context) error {
 	return errors.Join(append(errs, findErr)...)
 }
 
-// removeMesosLeftovers removes the cgroups and shared memory of finished Mesos tasks. An executor that
-// is killed with its container leaves cgroups in hierarchies that the agent does not manage.
+// removeMesosLeftovers removes the cgroups, sockets and shared memory of finished Mesos tasks. An executor
+// that is killed with its container leaves cgroups in hierarchies that the agent does not manage.
 func (o *gcOptions) removeMesosLeftovers(ctx context.Context) error {
 	if o.dryRun {
 		return nil
@@ -194,9 +197,29 @@ func (o *gcOptions) removeMesosLeftovers(ctx context.Context) error {
 	for _, ref := range refs {
 		if !ref.Hidden {
 			o.controller.RemoveCgroups(ctx, ref.Dir)
+			o.removeNotifyDir(ref.Dir)
 		}
 	}
 	return errors.Join(err, claim.RemoveAbandonedShm(""))
+}
+
+// removeNotifyDir removes the directory of notify sockets that the shim of a killed container has left. No
+// other shim can use it later, because a container is never resumed.
+func (o *gcOptions) removeNotifyDir(dir task.Dir) {
+	v, err := taskdir.Read(dir)
+	if err != nil || !v.Finished() || v.Shim != 0 {
+		return
+	}
+	// Its name derives from the path that the agent gave the shim, which may lack the symlinks of dir.
+	paths := []task.Dir{dir}
+	if resolved, err := filepath.EvalSymlinks(string(dir)); err == nil && resolved != string(dir) {
+		paths = append(paths, task.Dir(resolved))
+	}
+	for _, path := range paths {
+		if err := client.RemoveNotify(path); err != nil {
+			o.io.Debugf("%v", err)
+		}
+	}
 }
 
 // removePartialDirs removes directories whose creation or removal was interrupted.

@@ -21,6 +21,7 @@ import (
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/soak"
@@ -153,6 +154,59 @@ func TestGCRemovesCgroupsOfDestroyedContainer(t *testing.T) {
 	}
 	if trees["dies"].Exists() || !trees["lives"].Exists() {
 		t.Errorf("after gc: dead task has cgroups = %v, running task = %v; want false, true", trees["dies"].Exists(), trees["lives"].Exists())
+	}
+	f.kill("lives", time.Second)
+	f.waitForState("lives", mesos.TASK_KILLED, time.Minute)
+}
+
+// A killed shim cannot remove the directory of its notify sockets. gc does, but not that of a running
+// task, even if its locks were deleted.
+func TestGCRemovesSocketsOfKilledContainer(t *testing.T) {
+	needs.Time(t)
+	f := newFixture(t)
+	sockets, containers := map[string]string{}, map[string]task.Dir{}
+	for _, id := range []string{"dies", "lives"} {
+		note := filepath.Join(t.TempDir(), "socket")
+		f.launch(f.task(id, process("server", "printf %s $NOTIFY_SOCKET >"+note+"; "+f.recordRun(id, "server")+"exec sleep 1000")))
+		f.waitForRun(id, "server")
+		socket, err := os.ReadFile(note)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sockets[id] = string(socket)
+		sandbox, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", f.lastRun(id, "server").pid))
+		if err != nil {
+			t.Fatal(err)
+		}
+		containers[id] = task.Dir(filepath.Dir(sandbox))
+	}
+	holders, err := taskdir.ReadLockHolders(containers["dies"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.leaveToAgent(holders.Shim)
+	if err := syscall.Kill(holders.Supervisor, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) { // an agent without cgroups misses it
+		t.Fatal(err)
+	}
+	f.waitForState("dies", mesos.TASK_FAILED, time.Minute)
+	if err := errors.Join(os.Remove(containers["lives"].Lock()), os.Remove(containers["lives"].ShimLock())); err != nil {
+		t.Fatal(err)
+	}
+
+	f.dewar("gc", "--dry-run")
+	if _, err := os.Stat(sockets["dies"]); err != nil {
+		t.Fatalf("the killed container has no socket to remove: %v", err)
+	}
+	link := filepath.Join(t.TempDir(), "agent")
+	if err := os.Symlink(f.cluster.WorkDir(0), link); err != nil {
+		t.Fatal(err)
+	}
+	f.dewar("gc", "--mesos-root", link)
+	if _, err := os.Stat(filepath.Dir(sockets["dies"])); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the directory of the killed container remains: %v", err)
+	}
+	if _, err := os.Stat(sockets["lives"]); err != nil {
+		t.Errorf("the running task has lost its socket: %v", err)
 	}
 	f.kill("lives", time.Second)
 	f.waitForState("lives", mesos.TASK_KILLED, time.Minute)
