@@ -16,12 +16,13 @@ import (
 // a directory with a program, a text and an empty directory.
 func pack(t *testing.T, command string) (source string, archive []byte) {
 	t.Helper()
-	for _, program := range []string{"7zz", "bzip2", "xz", "zip", "zstd"} {
+	for _, program := range []string{"bzip2", "xz", "zip", "zstd"} {
 		needs.Program(t, program)
 	}
 	dir := t.TempDir()
 	cmd := exec.Command("sh", "-ec", "mkdir -p src/bin src/empty; cd src; cp /bin/true bin; seq 3000 >text; "+command+"; [ -e ../a ] || mv ../a.* ../a")
 	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "SEVENZIP="+needs.Program(t, "7zz", "7z")) // its names in Debian 12 and 13
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v: %s", command, err, out)
 	}
@@ -50,7 +51,7 @@ func TestArchivesOfTools(t *testing.T) {
 		"tar c --zstd . | dd conv=sync bs=10240 iflag=fullblock >../a",
 		"tar cf ../a -g ../snapshot .",
 		"zip -r -Z bzip2 ../a.zip .",
-		"7zz a -tzip -mm=xz ../a.zip .",
+		"$SEVENZIP a -tzip -mm=xz ../a.zip .",
 	} {
 		source, archive := pack(t, command)
 		dir, err := extract(t, archive)
@@ -63,10 +64,10 @@ func TestArchivesOfTools(t *testing.T) {
 func TestUnsupportedArchives(t *testing.T) {
 	for command, want := range map[string]string{
 		"tar c . | xz --arm64 --lzma2 >../a":                   "xz filter",
-		"7zz a -tzip -mm=Deflate64 ../a.zip .":                 "Deflate64",
-		"7zz a -tzip -mm=LZMA ../a.zip .":                      "LZMA",
+		"$SEVENZIP a -tzip -mm=Deflate64 ../a.zip .":                 "Deflate64",
+		"$SEVENZIP a -tzip -mm=LZMA ../a.zip .":                      "LZMA",
 		"zip -r -P word ../a.zip .":                            "encrypt",
-		"7zz a ../a.7z .":                                      "7z",
+		"$SEVENZIP a ../a.7z .":                                      "7z",
 		"tar c . | xz --lzma2=dict=129MiB,mf=hc3 >../a":        "window of more than 128 MB",
 		"tar c . | zstd --long=28 >../a":                       "window of more than 128 MB",
 		"tar cM -L 30 -f ../first -f ../a -f ../last bin text": "multi-volume",
