@@ -13,10 +13,8 @@
 //
 // Input that YAML would interpret differently, or not as a string, is an error. The exception
 // is the indentation of list items, which is ignored: YAML would reject a misaligned item or
-// append it to the previous one, but existing files may have such items.
-//
-// The package avoids a YAML library to save memory: the supervisor reads such a file, and
-// there is one supervisor per task.
+// append it to the previous one, but existing files may have such items. That is why the package
+// uses no YAML library.
 //
 // Errors include the position and, where possible, a suggestion.
 package config

@@ -29,11 +29,8 @@
 //
 // # Why not the managers of containerd/cgroups
 //
-// Only the library's root package is used, to parse /proc/PID/cgroup. Importing cgroup1 and
-// cgroup2 (v3.1.3) grew the supervisor's binary from 7.2 to 12.0 MB and its memory (PSS) from
-// 7.5 to 10.3 MB, because they pull in eBPF, protobuf, D-Bus and logrus. The budget for a
-// supervisor and its shim is 12 MB, of which 11.7 would have been used before doing any work.
-// Their behavior also does not fit:
+// Only the library's root package is used, to parse /proc/PID/cgroup. The behavior of its packages
+// cgroup1 and cgroup2 (v3.1.3) does not fit:
 //
 //	cgroups.Mode                 checks only /sys/fs/cgroup; any mount point counts here
 //	cgroup2.NewManager           enables all controllers in one write, which fails if
