@@ -64,10 +64,10 @@ func TestArchivesOfTools(t *testing.T) {
 func TestUnsupportedArchives(t *testing.T) {
 	for command, want := range map[string]string{
 		"tar c . | xz --arm64 --lzma2 >../a":                   "xz filter",
-		"$SEVENZIP a -tzip -mm=Deflate64 ../a.zip .":                 "Deflate64",
-		"$SEVENZIP a -tzip -mm=LZMA ../a.zip .":                      "LZMA",
+		"$SEVENZIP a -tzip -mm=Deflate64 ../a.zip .":           "Deflate64",
+		"$SEVENZIP a -tzip -mm=LZMA ../a.zip .":                "LZMA",
 		"zip -r -P word ../a.zip .":                            "encrypt",
-		"$SEVENZIP a ../a.7z .":                                      "7z",
+		"$SEVENZIP a ../a.7z .":                                "7z",
 		"tar c . | xz --lzma2=dict=129MiB,mf=hc3 >../a":        "window of more than 128 MB",
 		"tar c . | zstd --long=28 >../a":                       "window of more than 128 MB",
 		"tar cM -L 30 -f ../first -f ../a -f ../last bin text": "multi-volume",
