@@ -5,6 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -12,11 +13,11 @@ import (
 const maxTextSize = 256
 
 // Clean converts arbitrary text, such as a target's response, to a single line of valid UTF-8
-// with no escape codes and at most 256 bytes. A URL that does not fit loses its credentials.
+// with no escape codes and at most 256 bytes. It redacts URLs.
 func Clean(s string) string {
 	var b strings.Builder
 	space := false
-	for _, r := range text.Head(s, 4*maxTextSize) {
+	for _, r := range logscan.Redact(text.Head(s, 4*maxTextSize)) {
 		if unicode.IsSpace(r) {
 			space = b.Len() > 0
 			continue

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -29,7 +30,7 @@ func setTerminalStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Re
 	s.Limitation = limitation(reason, m)
 	s.Message = formatMessage(terminalMessage(m, req), req)
 	if _, run := m.FirstFailedProcess(); !req.Plain && run != nil && run.Tail != "" {
-		addLabel(s, StderrLabel, strings.ToValidUTF8(text.RedactURLs(run.Tail), "?"))
+		addLabel(s, StderrLabel, strings.ToValidUTF8(logscan.Redact(run.Tail), "?"))
 	}
 }
 

@@ -25,12 +25,12 @@ func splitOutput(output string) []string {
 	return []string{output}
 }
 
-// DecodeOutput returns a Failure.Output for display; see logscan.DecodeSummary.
+// DecodeOutput returns a Failure.Output for display; see logscan.QuoteSummary.
 func DecodeOutput(output string) string {
 	if lines := splitOutput(output); len(lines) == 2 {
-		return JoinOutput(logscan.DecodeSummary(lines[0]), logscan.DecodeSummary(lines[1]))
+		return JoinOutput(logscan.QuoteSummary(lines[0]), logscan.QuoteSummary(lines[1]))
 	}
-	return logscan.DecodeSummary(output)
+	return logscan.QuoteSummary(output)
 }
 
 // quotedJSONRE matches a phrase of machine.Run.QuoteOutput that may quote a JSON log line. It captures the
@@ -42,11 +42,10 @@ func decodeQuotations(message string) string {
 	return quotedJSONRE.ReplaceAllStringFunc(message, func(phrase string) string {
 		match := quotedJSONRE.FindStringSubmatch(phrase)
 		line, err := strconv.Unquote(match[2])
-		decoded := logscan.Decode(line)
-		if err != nil || decoded == line {
+		if err != nil || !logscan.IsJSON(line) {
 			return phrase
 		}
-		return match[1] + `"` + decoded + `"`
+		return match[1] + `"` + logscan.Quote(line) + `"`
 	})
 }
 
@@ -60,7 +59,7 @@ func (f Failure) QuoteOutput() string {
 	if output == "" {
 		return ""
 	}
-	quote := func(line string) string { return `"` + plainText(logscan.DecodeSummary(line)) + `"` }
+	quote := func(line string) string { return `"` + plainText(logscan.QuoteSummary(line)) + `"` }
 	if lines := splitOutput(output); len(lines) == 2 {
 		return JoinOutput(quote(lines[0]), quote(lines[1]))
 	}

@@ -10,12 +10,16 @@
 //     file.
 //   - An excerpt is the few lines that the supervisor stores for a failed run. It may consist of a
 //     message, a line with Omission, and the last lines of the output.
+//   - The final output is what a run has written within the FinalOutputWindow.
 //
 // runtimes.go has the tables of what runtimes print. error_line.go finds the error at the end of the
 // output, and reduces a stored excerpt to one or two lines. trace.go finds traces in any language, and
-// selects the lines of an excerpt. logged_errors.go finds errors anywhere in a log, and repeats.go finds
-// lines that repeat a message.
+// selects the lines of an excerpt. levels.go finds the error that precedes a shutdown in the final output.
+// logged_errors.go finds errors anywhere in a log, and repeats.go finds lines that repeat a message.
+//
+// Every line that people see passes through Quote, and every other quotation through Redact (quote.go).
+// The values of secrets must be masked before either, with package mask.
 //
 // Quotations are stored, and older releases read them. A JSON log line therefore stays JSON, even if it
-// is shortened, until it is decoded for display (json.go).
+// is shortened, until Quote decodes it (json.go).
 package logscan

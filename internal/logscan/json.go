@@ -1,130 +1,199 @@
 package logscan
 
 import (
-	"cmp"
 	"encoding/json"
+	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// jsonRecord has the fields of a JSON log line that a quotation needs, by their common names. Case does
-// not matter. A field can have any type.
-type jsonRecord struct {
-	Level    json.RawMessage `json:"level"`
-	Severity json.RawMessage `json:"severity"`
+// The common names of the fields of a JSON log line, as field.name spells them. An earlier name in a list
+// takes precedence.
+var (
+	levelNames   = []string{"level", "levelname", "loglevel", "lvl", "severity", "errorseverity", "s"}
+	messageNames = []string{"msg", "message"}
+	errorNames   = []string{"error", "err", "errormessage", "errmsg"}
 
-	Msg     json.RawMessage `json:"msg"`
-	Message json.RawMessage `json:"message"`
+	// exceptionNames hold an error with its stack trace. stackNames may hold only the frames.
+	exceptionNames = []string{"exception", "excinfo"}
+	stackNames     = []string{"stacktrace", "stack", "traceback"}
 
-	Error        json.RawMessage `json:"error"`
-	Err          json.RawMessage `json:"err"`
-	ErrorMessage json.RawMessage `json:"error.message"`
+	// contextNames say when, where in the source, or for which request a line was logged. They would
+	// crowd out its subject, and they differ between the repeats of one failure.
+	contextNames = []string{
+		"t", "ts", "time", "timestamp", "asctime", "duration",
+		"pid", "logger", "caller", "errtrace",
+		"req", "request", "reqid", "requestid", "traceid", "spanid", "errid",
+	}
+)
 
-	// These hold the error with its stack trace.
-	Exception  json.RawMessage `json:"exception"`
-	ExcInfo    json.RawMessage `json:"exc_info"`
-	StackTrace json.RawMessage `json:"stack_trace"`
-}
+// Limits on the parts of a decoded line.
+const (
+	maxTextBytes   = 400 // each of the message and the error
+	maxFieldsBytes = 240
+)
 
-// entry is a decoded jsonRecord. Its texts are single lines with redacted URLs.
+// entry is a decoded JSON log line. Its texts are single lines with redacted URLs.
 type entry struct {
-	Level   json.RawMessage `json:"level,omitempty"`
-	Message string          `json:"msg,omitempty"`
-	Error   string          `json:"error,omitempty"`
+	level   field // the zero value if the line states none
+	message string
+	err     string
+
+	// others are the remaining fields. A structured logger keeps its message constant, so without an error
+	// they are all that names the variable, file or address.
+	others []field
 }
 
 // parseEntry decodes a line. ok is false unless it is a JSON object with a message or an error.
 func parseEntry(line string) (e entry, ok bool) {
-	var r jsonRecord
-	if !strings.HasPrefix(strings.TrimSpace(line), "{") || json.Unmarshal([]byte(line), &r) != nil {
+	// A decoded quote, space or line break ends a URL, but its escape does not. So the raw line is
+	// redacted first, and oneLine redacts the URLs that only decoding reveals.
+	fields := parseObject(Redact(line))
+	e.level = findLevel(fields)
+	for message := range fieldsNamed(fields, messageNames) {
+		if e.message = oneLine(withoutFrames(message.text())); e.message != "" {
+			break
+		}
+	}
+	e.err = oneLine(findError(fields))
+	if e.message == "" && e.err == "" {
 		return entry{}, false
 	}
-	e.Level = r.Level
-	if e.Level == nil {
-		e.Level = r.Severity
+	isComplete := e.message != "" && e.err != ""
+	if !isComplete && e.level.asLevel() != routineLevel {
+		e.others = e.selectOthers(fields)
 	}
-	e.Message = oneLine(cmp.Or(fieldText(r.Msg), fieldText(r.Message)))
-	trace := cmp.Or(fieldText(r.Exception), fieldText(r.ExcInfo), fieldText(r.StackTrace))
-	if lines := strings.Split(trace, "\n"); len(lines) > 1 {
-		trace = lines[max(0, ErrorLine(lines))]
-	}
-	e.Error = oneLine(cmp.Or(fieldText(r.Error), fieldText(r.Err), fieldText(r.ErrorMessage), trace))
 	switch {
-	case strings.Contains(e.Message, e.Error):
-		e.Error = ""
-	case strings.Contains(e.Error, e.Message):
-		e.Message = ""
+	case strings.Contains(e.message, e.err):
+		e.err = ""
+	case strings.Contains(e.err, e.message):
+		e.message = ""
 	}
-	return e, e.Message != "" || e.Error != ""
+	return e, true
 }
 
-// fieldText returns a string's value, or an object's message. Any other value stays JSON, unless it is
-// empty or only a flag.
-func fieldText(field json.RawMessage) string {
-	var value any
-	if json.Unmarshal(field, &value) != nil { // the field is absent
-		return ""
+// findLevel returns the field that states the level of a line, or the zero value.
+func findLevel(fields []field) field {
+	for f := range fieldsNamed(fields, levelNames) {
+		if f.asLevel() != noLevel {
+			return f
+		}
 	}
-	switch value := value.(type) {
-	case nil, bool:
+	return field{}
+}
+
+// findError returns the error in an object or, failing that, in the first nested one that has any.
+func findError(fields []field) string {
+	for f := range fieldsNamed(fields, errorNames) {
+		if err := errorText(f); err != "" {
+			return withoutFrames(err)
+		}
+	}
+	for f := range fieldsNamed(fields, exceptionNames) {
+		if err := errorText(f); err != "" {
+			return traceError(err)
+		}
+	}
+	for f := range fieldsNamed(fields, stackNames) {
+		if err := traceError(f.text()); isException(err) || strings.Contains(err, ": ") {
+			return err
+		}
+	}
+	for _, f := range fields {
+		if err := findError(f.members()); err != "" {
+			return err
+		}
+	}
+	return ""
+}
+
+// errorText returns the text of a field that is named like an error, or "" if it reports none.
+func errorText(f field) string {
+	switch f.value.(type) {
+	case bool:
 		return ""
-	case string:
-		return value
-	case map[string]any:
-		if len(value) == 0 {
+	case json.Number:
+		if f.text() == "0" {
 			return ""
 		}
-		if message, ok := value["message"].(string); ok && message != "" {
-			return message
+	case []field:
+		for member := range fieldsNamed(f.members(), slices.Concat(messageNames, errorNames)) {
+			if message, ok := member.value.(string); ok && message != "" {
+				return message
+			}
 		}
 	}
-	return encodeJSON(value) // unlike the original, this has no escapes that hide a URL
+	return f.text()
+}
+
+// selectOthers returns the fields that the entry does not show yet, apart from their context. It flattens
+// nested objects.
+func (e *entry) selectOthers(fields []field) (others []field) {
+	omitted := slices.Concat(messageNames, errorNames, exceptionNames, stackNames, contextNames)
+	for _, f := range fields {
+		if f.key != e.level.key && !slices.Contains(omitted, f.name()) {
+			others = append(others, f.flatten()...)
+		}
+	}
+	return slices.DeleteFunc(others, func(f field) bool {
+		value := oneLine(f.text())
+		return value == "" || value == e.err
+	})
+}
+
+// formatFields returns fields as KEY=VALUE, each preceded by a space. The fields of a logger come first
+// and the subject of a line often last, so a cut keeps both ends.
+func formatFields(fields []field) string {
+	var b strings.Builder
+	for _, f := range fields {
+		b.WriteString(" " + oneLine(f.key+"="+f.text()))
+	}
+	return text.TruncateMiddle(b.String(), maxFieldsBytes)
 }
 
 // oneLine makes decoded text safe to show. Decoding can produce control characters, and URLs that no
 // earlier redaction could recognize.
 func oneLine(decoded string) string {
-	// White space ends a URL, but a password that was read from a file can have a line break. So it
-	// is masked during the first redaction, as its escape has masked it in the raw line.
-	const mask = '\x00'
-	masked := strings.Map(func(r rune) rune {
-		if r != ' ' && unicode.IsSpace(r) {
-			return mask
-		}
-		return r
-	}, text.StripEscapes(decoded))
-	words := strings.FieldsFunc(text.RedactURLs(masked), func(r rune) bool { return r == ' ' || r == mask })
-	return text.Printable(text.RedactURLs(strings.Join(words, " ")))
+	words := strings.Fields(Redact(text.StripEscapes(decoded)))
+	return text.Printable(strings.Join(words, " "))
 }
 
-func encodeJSON(value any) string {
-	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(value) // a value that was decoded can be encoded
-	return strings.TrimSuffix(b.String(), "\n")
-}
-
-// Decode returns the message and the error of a JSON log line as one printable line, with its URLs
-// redacted. It returns any other line unchanged. The result is for display; stored quotations stay JSON.
-func Decode(line string) string {
-	const maxFieldBytes = 400
-	e, ok := parseEntry(line)
-	if !ok {
-		return line
-	}
-	message := text.TruncateMiddle(e.Message, maxFieldBytes)
-	err := text.TruncateMiddle(e.Error, maxFieldBytes)
+// summary returns the message and the error.
+func (e *entry) summary() string {
+	message := text.TruncateMiddle(e.message, maxTextBytes)
+	err := text.TruncateMiddle(e.err, maxTextBytes)
 	if message == "" || err == "" {
 		return message + err
 	}
 	return strings.TrimSuffix(message, ":") + ": " + err
 }
 
-// ShortenJSON fits a JSON log line into limit bytes, so that a later cut cannot keep Decode from reading
-// it. If the line is longer, the result has only its level, message and error. ok is false, and the line
+// decode returns a JSON log line as one printable line, and any other line unchanged. It reduces a line to
+// its message and its error if it has both, or states a level below warning. Otherwise the other fields follow.
+func decode(line string) string {
+	e, ok := parseEntry(line)
+	if !ok {
+		return line
+	}
+	return e.summary() + formatFields(e.others)
+}
+
+// IsJSON reports whether Quote decodes a line as a JSON log line.
+func IsJSON(line string) bool {
+	_, ok := parseEntry(line)
+	return ok
+}
+
+// shortLine is the result of ShortenJSON. Every release since 0.14 decodes these names.
+type shortLine struct {
+	Level   any    `json:"level,omitempty"`
+	Message string `json:"msg,omitempty"`
+	Error   string `json:"error,omitempty"`
+}
+
+// ShortenJSON fits a JSON log line into limit bytes, so that a later cut cannot keep Quote from decoding
+// it. If the line is longer, the result has only its level and what Quote would show. ok is false, and the line
 // is unchanged, if it is not such a line or cannot fit.
 func ShortenJSON(line string, limit int) (short string, ok bool) {
 	const minFieldBytes = 16
@@ -132,8 +201,14 @@ func ShortenJSON(line string, limit int) (short string, ok bool) {
 	if !ok || len(line) <= limit {
 		return line, ok
 	}
+	message := e.message
+	err := e.err
+	if len(e.others) > 0 {
+		message = e.summary() + formatFields(e.others)
+		err = ""
+	}
 	for size := limit; size >= minFieldBytes; size -= size / 8 {
-		cut := entry{Level: e.Level, Message: text.TruncateMiddle(e.Message, size), Error: text.TruncateMiddle(e.Error, size)}
+		cut := shortLine{Level: e.level.value, Message: text.TruncateMiddle(message, size), Error: text.TruncateMiddle(err, size)}
 		if short := encodeJSON(cut); len(short) <= limit {
 			return short, true
 		}

@@ -1,11 +1,12 @@
 package logscan
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
 
-func TestDecode(t *testing.T) {
+func TestQuoteDecodesJSON(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"level":"fatal","ts":1.5,"msg":"open failed","error":"no db7","stacktrace":"main.f\n\tmain.go:3"}`: "open failed: no db7",
 
@@ -17,18 +18,36 @@ func TestDecode(t *testing.T) {
 
 		`{"message":"run failed","stack_trace":"a.AException: no bean\n\tat A.b(A.java:1)\nCaused by: a.BException: no db7\n\t... 3 more\n"}`: "run failed: Caused by: a.BException: no db7",
 
+		`{"exc_info":"Traceback (most recent call last):\n  File \"a.py\", line 9\ndb.OpError: no table\n[SQL: select 1]\n(More: docs)"}`: "db.OpError: no table (More: docs)",
+
+		// An error at any depth, or a routine level, reduces a line.
+		`{"s":"I","c":"ACCESS","msg":"no key","attr":{"error":{"code":30,"errmsg":"too open"}}}`: "no key: too open",
+		`{"msg":"no start","causes":[{"step":1},{"err":"no db7"}]}`:                              "no start: no db7",
+		`{"level":"error","message":"unhandled","stack":"TypeError: no db7\n    at a.js:3"}`:     "unhandled: TypeError: no db7",
+		`{"level":"info","msg":"listening","port":80}`:                                           "listening",
+		`{"level":30,"msg":"listening","port":80}`:                                               "listening",
+
+		// Otherwise its other fields follow.
+		`{"time":"10:00","level":"ERROR","msg":"missing variable","name":"API_KEY","set":false}`: "missing variable name=API_KEY set=false",
+		`{"level":40,"pid":7,"msg":"missing variables","names":["A","B"],"hint":null}`:           `missing variables names=["A","B"]`,
+		`{"s":"W","msg":"no file","attr":{"path":"/srv/a","error":0}}`:                           "no file attr.path=/srv/a attr.error=0",
+		`{"level":"fatal","msg":"no tenant","tenant_id":"acme","stacktrace":"main.f\n\ta.go:3"}`: "no tenant tenant_id=acme",
+		`{"@message":"no file","path":"/srv/a"}`:                                                 "no file path=/srv/a",
+		`{"event":"no file","error":"denied"}`:                                                   "denied event=no file",
+
 		`{"msg":"\u001b[31ma\u001b[0m\nb\u0007\u202e"}`:            "a b··",
 		`{"msg":"dial postgres:\/\/shop:secret@db7\/shop failed"}`: "dial postgres://xxxxx@db7/shop failed",
 		`{"msg":"dial postgres://shop:secret\n@db7/shop failed"}`:  "dial postgres://xxxxx@db7/shop failed",
+		`{"msg":"GET https://a/?q=\u0022x\u0022\u0026key=secret"}`: "GET https://a/?q=xxxxx",
 		`{"error":{"url":"https:\/\/shop:secret@db7"}}`:            `{"url":"https://xxxxx@db7"}`,
 	} {
-		if got := Decode(line); got != want {
-			t.Errorf("Decode(%s) = %q, want %q", line, got, want)
+		if got := Quote(line); got != want {
+			t.Errorf("Quote(%s) = %q, want %q", line, got, want)
 		}
 	}
 	for _, line := range []string{"", "no db7", `{"event":"no db7"}`, `{"msg":""}`, `{"msg":"no d…,"status":502}`, `["msg"]`, `{"msg":"a"} b`} {
-		if got := Decode(line); got != line {
-			t.Errorf("Decode(%s) = %q, want it unchanged", line, got)
+		if got := Quote(line); got != line {
+			t.Errorf("Quote(%s) = %q, want it unchanged", line, got)
 		}
 	}
 }
@@ -37,7 +56,7 @@ func TestShortenJSON(t *testing.T) {
 	const limit = 100
 	line := `{"level":50,"pid":7,"msg":"begin ` + strings.Repeat(`\"ü`, 200) + ` end","err":"no db7"}`
 	short, ok := ShortenJSON(line, limit)
-	decoded := Decode(short)
+	decoded := Quote(short)
 	if !ok || len(short) > limit || !strings.HasPrefix(decoded, "begin ") || !strings.HasSuffix(decoded, " end: no db7") {
 		t.Errorf("got %s, %v, want both ends of the message and the error in %d bytes", short, ok, limit)
 	}
@@ -46,5 +65,34 @@ func TestShortenJSON(t *testing.T) {
 	}
 	if got, _ := ShortenJSON(line, len(line)); got != line {
 		t.Errorf("got %s, want a line that fits unchanged", got)
+	}
+}
+
+func TestLongJSONLineKeepsItsCause(t *testing.T) {
+	padding := strings.Repeat("x", 5000)
+	frames := strings.Repeat(`  File \"a.py\", line 9\n`, 100)
+	for line, want := range map[string]string{
+		`{"level":"error","msg":"missing variable","build":"` + padding + `","name":"API_KEY"}`:                     "name=API_KEY",
+		`{"msg":"no start\nTraceback (most recent call last):\n` + frames + `A.BError: no table\n` + padding + `"}`: "no start A.BError: no table",
+	} {
+		short, _ := ShortenJSON(line, 180)
+		for _, got := range []string{Quote(line), Quote(short)} {
+			if !strings.Contains(got, want) || len(got) > maxTextBytes+maxFieldsBytes {
+				t.Errorf("got %q, want a short line with %q", got, want)
+			}
+		}
+	}
+}
+
+// Lines are repeats although their IDs and numbers differ, but not if they name different things.
+func TestFoldJSONLines(t *testing.T) {
+	lines := []string{
+		`{"level":"warn","msg":"missing variable","name":"A","try":1,"conn_id":"abc"}`,
+		`{"level":"warn","msg":"missing variable","name":"B","try":2,"conn_id":"def"}`,
+		`{"level":"warn","msg":"missing variable","name":"A","try":3,"conn_id":"ghi"}`,
+	}
+	want := []Folded{{Index: 1}, {Index: 2, Repeated: true}}
+	if got := FoldRepeats(lines, DecodedKey); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -1,6 +1,7 @@
 package logscan
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -56,6 +57,22 @@ func LastError(lines []string) int {
 		}
 	}
 	return last
+}
+
+// BeforeShutdown returns the number of lines of one stream that remain without what a run has written after
+// its stop signal. That is all of them if only blank ones precede the signal, because a program may flush its
+// buffered output only when it exits.
+func BeforeShutdown(lines []string, isAfterStop func(i int) bool) int {
+	n := 0
+	for i, line := range lines {
+		if isAfterStop(i) {
+			break
+		}
+		if strings.TrimSpace(line) != "" {
+			n = i + 1
+		}
+	}
+	return cmp.Or(n, len(lines))
 }
 
 // indentedExceptions returns the indexes of the first and last exception among the frames

@@ -14,20 +14,32 @@ var clockRE = regexp.MustCompile(`\d\d:\d\d:\d\d([.,]\d+)?`)
 // which may be all that tells status 200 from 500.
 func MessageKey(line string) string { return keyOf(line, line) }
 
-// DecodedKey is like MessageKey, but ignores the fields of a JSON log line that Decode omits.
-func DecodedKey(line string) string { return keyOf(line, Decode(line)) }
+// DecodedKey is like MessageKey, but ignores the fields of a JSON log line that Quote omits. In the others,
+// it ignores IDs and numbers.
+func DecodedKey(line string) string {
+	e, ok := parseEntry(line)
+	if !ok {
+		return MessageKey(line)
+	}
+	isID := func(f field) bool { return strings.HasSuffix(f.name(), "id") }
+	return keyOf(line, e.summary()) + withoutDigits(formatFields(slices.DeleteFunc(e.others, isID)))
+}
 
 func keyOf(line, message string) string {
 	message = strings.TrimSpace(message)
 	if len(FindErrors([]string{strings.TrimSpace(line)})) == 0 {
 		return clockRE.ReplaceAllString(message, "")
 	}
+	return withoutDigits(message)
+}
+
+func withoutDigits(s string) string {
 	return strings.Map(func(r rune) rune {
 		if '0' <= r && r <= '9' {
 			return -1
 		}
 		return r
-	}, message)
+	}, s)
 }
 
 // Folded is the last of the lines that have one key.

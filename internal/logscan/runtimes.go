@@ -31,6 +31,18 @@ type crashFormat struct {
 var (
 	rustClosing = []string{"note: run with `RUST_BACKTRACE=*", "note: Some details are omitted, run with `RUST_BACKTRACE=*"}
 	perlClosing = []string{"\t* called at * line *", "BEGIN failed--compilation aborted*", "Compilation failed in require*", "Execution of * aborted due to compilation errors."}
+
+	// When a release fails to boot, Erlang's virtual machine repeats the error as a term, on either stream.
+	erlangClosing = []string{
+		"Kernel pid terminated *", `{"Kernel pid terminated",*`, "{exit,terminating,*",
+		"Runtime terminating during boot *", "init terminating in do_boot *", `{"init terminating in do_boot",*`,
+		crashDumpNotice,
+	}
+)
+
+const (
+	elixirMarker    = "** (*) *"
+	crashDumpNotice = "Crash dump is being written to: *"
 )
 
 var crashFormats = []crashFormat{
@@ -39,8 +51,9 @@ var crashFormats = []crashFormat{
 	{closing: []string{"   at *", "   --- End of *"}, marker: "Unhandled exception. *", isDistinct: true},
 	// C++.
 	{closing: []string{"  what():  *"}, marker: "terminate called after throwing *", offset: 1},
-	// Elixir.
-	{closing: []string{"    *.ex:*: *", "    *.exs:*: *", "    *.erl:*: *"}, marker: "** (*) *", isDistinct: true},
+	// Elixir, in a script and in a release.
+	{closing: []string{"    *.ex:*: *", "    *.exs:*: *", "    *.erl:*: *"}, marker: elixirMarker, isDistinct: true},
+	{closing: erlangClosing, marker: elixirMarker},
 	// Lua.
 	{closing: []string{"\t[C]: in ?"}, marker: "stack traceback:", offset: -1},
 	// Perl.
@@ -109,7 +122,7 @@ func findCrash(lines []string) (found crash, ok bool) {
 // findMarker returns the index of the marker above the closing lines at the end, or -1.
 func (f crashFormat) findMarker(lines []string) int {
 	end := len(lines)
-	for end > 0 && matchesAny(f.closing, lines[end-1]) {
+	for end > 0 && (lines[end-1] == "" || matchesAny(f.closing, lines[end-1])) {
 		end--
 	}
 	if end == len(lines) {
@@ -153,10 +166,12 @@ func matchesAny(patterns []string, line string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, line) })
 }
 
-// matches reports whether a whole line matches a pattern. Two asterisks at its start are literal.
+// matches reports whether a whole line matches a pattern. Two asterisks at its start are literal, and the
+// line may indent them.
 func matches(pattern, line string) bool {
 	if rest, ok := strings.CutPrefix(pattern, "**"); ok {
-		return strings.HasPrefix(line, "**") && matches(rest, line[2:])
+		line, ok = strings.CutPrefix(strings.TrimLeft(line, " "), "**")
+		return ok && matches(rest, line)
 	}
 	prefix, pattern, hasWildcard := strings.Cut(pattern, "*")
 	if !hasWildcard {

@@ -6,16 +6,16 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/logscan"
-	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
-// ErrorMessage returns one line that quotes the error in the output of a failed run, or "" if
+// ErrorMessage returns one redacted line that quotes the error in the output of a failed run, or "" if
 // there is no output. If stderr and stdout differ, it quotes both, because either may explain the
 // failure.
 func (r *Run) ErrorMessage() string {
-	stderr := logscan.Summarize(r.Tail)
-	stdout := logscan.Summarize(r.StdoutTail)
+	stderr, stdout := logscan.WithoutExitNotice(r.Tail, r.StdoutTail)
+	stderr = logscan.Summarize(stderr)
+	stdout = logscan.Summarize(stdout)
 	if stderr == "" || stdout == "" || stderr == stdout {
 		return cmp.Or(stderr, stdout)
 	}
@@ -33,16 +33,16 @@ func (r *Run) QuoteOutput() (phrases []string) {
 			phrases = append(phrases, "last line of "+stream+": "+quoteLine(last))
 		}
 	}
-	quote("stderr", r.Tail)
-	quote("stdout", r.StdoutTail)
+	stderr, stdout := logscan.WithoutExitNotice(r.Tail, r.StdoutTail)
+	quote("stderr", stderr)
+	quote("stdout", stdout)
 	return phrases
 }
 
-// quoteLine returns a line of output, shortened and in quotes. A JSON log line stays valid, so that it can
+// quoteLine returns a result of logscan.Describe, shortened and in quotes. A JSON log line stays valid, so that it can
 // be decoded for display.
 func quoteLine(line string) string {
-	const maxJSONBytes = 180     // four fit into a message
-	line = text.RedactURLs(line) // before a URL is cut short
+	const maxJSONBytes = 180 // four fit into a message
 	if short, ok := logscan.ShortenJSON(line, maxJSONBytes); ok {
 		return strconv.Quote(short)
 	}

@@ -61,16 +61,16 @@ func Update(u *v1.Update, waiting string) string {
 	}
 	b.WriteString(steps.String())
 	for _, f := range u.Failures {
-		task := f.Task
+		location := f.Task
 		if f.Host != "" {
-			task += " on " + f.Host
+			location += " on " + f.Host
 		}
-		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), Message(f.Message), text.Printable(task))
+		fmt.Fprintf(&b, "instance %d failed at %s\n  %s\n  task %s\n", f.Instance, f.At.Local().Format(time.DateTime), Message(f.Message), text.Printable(location))
 		if f.Host != "" { // otherwise the task was never placed, or has expired
 			fmt.Fprintf(&b, "  for its log, run \"dewar job logs %s\"\n", text.Printable(text.ShellQuote(f.Task)))
 		}
 		for line := range strings.Lines(f.Stderr) {
-			fmt.Fprintf(&b, "  | %s\n", text.Printable(logscan.Decode(text.StripEscapes(strings.TrimSuffix(line, "\n")))))
+			fmt.Fprintf(&b, "  | %s\n", logscan.Quote(strings.TrimSuffix(line, "\n")))
 		}
 	}
 	return b.String()
@@ -78,9 +78,9 @@ func Update(u *v1.Update, waiting string) string {
 
 // RollbackConflict explains that a job cannot be deployed during its rollback, which has the given status.
 func RollbackConflict(key, status string) string {
-	const format = `a rollback of %s is in progress (%s); see "dewar update status %[1]s"; to deploy now, first run "dewar update abort %[1]s", ` +
+	const message = `a rollback of %s is in progress (%s); see "dewar update status %[1]s"; to deploy now, first run "dewar update abort %[1]s", ` +
 		"which leaves each instance with the revision that it has, even the failed one"
-	return fmt.Sprintf(format, key, status)
+	return fmt.Sprintf(message, key, status)
 }
 
 // Skipped names the instances that an update has skipped.

@@ -127,7 +127,7 @@ func describeSupervisorFailure(v *taskdir.View, now time.Time) string {
 	}
 	lines := strings.Split(loop.Stderr, "\n")
 	if i := logscan.ErrorLine(lines); i >= 0 {
-		description += "; stderr: " + LastLine(lines[i])
+		description += "; stderr: " + logscan.Quote(lines[i])
 	}
 	return description
 }

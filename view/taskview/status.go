@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -86,7 +87,7 @@ type Status struct {
 func NewStatus(v *taskdir.View, now time.Time) Status {
 	s := Status{
 		ID: v.ID, Directory: string(v.Dir), Container: v.Container, State: v.State.State, Reason: v.State.Reason,
-		Shim: v.Shim, Supervisor: v.Supervisor, Trouble: SupervisionProblems(v, now), Counts: v.State.Counts, Processes: v.State.Processes,
+		Shim: v.Shim, Supervisor: v.Supervisor, Trouble: SupervisionProblems(v, now), Counts: v.State.Counts, Processes: redactTails(v.State.Processes),
 		Checks: v.State.Checks, Snoozes: v.State.Snoozes, Permission: v.State.Permission,
 		Paused: v.State.Pause, Cgroups: v.Cgroups, Resized: v.State.Resized, Unkillable: v.State.Unkillable, Disk: v.Disk,
 		Announced: v.Announced, Failing: failingProcesses(v.State.Processes, now),
@@ -124,6 +125,28 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 		}
 	}
 	return s
+}
+
+// redactTails returns the processes with the stored output of their runs redacted. It copies them only if
+// necessary, because a list reads thousands of tasks.
+func redactTails(processes []machine.ProcessState) []machine.ProcessState {
+	needsRedaction := func(r machine.Run) bool {
+		return logscan.Redact(r.Tail) != r.Tail || logscan.Redact(r.StdoutTail) != r.StdoutTail
+	}
+	isAffected := func(p machine.ProcessState) bool { return slices.ContainsFunc(p.History, needsRedaction) }
+	if !slices.ContainsFunc(processes, isAffected) {
+		return processes
+	}
+	processes = slices.Clone(processes)
+	for i := range processes {
+		history := slices.Clone(processes[i].History)
+		for j := range history {
+			history[j].Tail = logscan.Redact(history[j].Tail)
+			history[j].StdoutTail = logscan.Redact(history[j].StdoutTail)
+		}
+		processes[i].History = history
+	}
+	return processes
 }
 
 // Problems describes problems caused by Dewar or the kernel rather than by the task.

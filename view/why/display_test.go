@@ -89,7 +89,7 @@ func TestJSONLogFitsOneScreen(t *testing.T) {
 
 // The reason of a task that its deployment has stopped includes the failure and a line of output.
 func TestUndoneTaskStatesFailureOnce(t *testing.T) {
-	const line = "dialing backend: dial tcp 127.0.0.1:29362: connect: connection refused"
+	const line = "dialing backend: dial tcp 127.0.0.1:29362: connect: connection refused status=502"
 	v := caddyTask(t)
 	failure := Explain(v, AllProcesses, TaskOnly).Cause
 	p := &v.State.Processes[0]

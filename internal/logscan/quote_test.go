@@ -1,0 +1,21 @@
+package logscan
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestQuoteRedrawnLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"\r10%\rfatal: no peer\r":                            "fatal: no peer",
+		strings.Repeat("part 1 of 9\r", 300) + "no peer":     "no peer",
+		"\r10%\rfatal: no peer\r\x1b[K   \r":                 "fatal: no peer",
+		"\r10%\r" + `{"msg":"open","error":"no db7"}`:        "open: no db7",
+		"cat: settings\r: No such file or directory":         "cat: settings·: No such file or directory",
+		"cannot connect to shop\r@db7\r:5432\r: refused\r\r": "cannot connect to shop·@db7·:5432·: refused",
+	} {
+		if got := Quote(line); got != want {
+			t.Errorf("Quote(%.40q) = %q, want %q", line, got, want)
+		}
+	}
+}
