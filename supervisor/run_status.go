@@ -69,8 +69,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		ended := s.machine.ExitRecord(now(), e)
 		ended.Lingered = status.Lingered
 		if ended.State == machine.RunFailed && e.Error == "" {
-			ended.Tail, ended.StdoutTail = s.launch.outputTails(id, status)
-			s.launch.addErrorsBeforeStop(&ended, run.Stop)
+			ended.Tail, ended.StdoutTail = s.launch.failedOutput(id, s.shim.greeting().ShimPid).tails(run, status)
 		}
 		if ended.State == machine.RunFailed {
 			s.launch.addCommandHint(&ended)

@@ -7,37 +7,112 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
 
-// Limits on the output of a failed run that is stored in the journal.
-const (
-	tailLines = 5
-	tailBytes = 2 << 10
+// searchedBytes is how much of the end of a log is searched for the cause of a failure.
+const searchedBytes = 64 << 10
 
-	searchedBytes = 64 << 10 // at the end of a log
-)
+// failedOutput reads the output of a failed run, for the record of its exit. Statuses, notifications, Mesos
+// and the scheduler all quote that record, so secrets are masked here. Unreadable output counts as empty.
+type failedOutput struct {
+	launch  *launchedTask
+	id      task.RunID
+	secrets mask.Secrets
+}
 
-// outputTails returns an excerpt of a failed run's stderr, whose end the shim may have put in its
-// status, and of its stdout. Unreadable output counts as empty.
-func (l *launchedTask) outputTails(id task.RunID, s protocol.Status) (stderr, stdout string) {
-	if l.processes[id.Process].Stderr != task.StderrToStdout {
-		return l.excerpt(id, "stderr", s), l.excerpt(id, "stdout", protocol.Status{})
+// failedOutput must be called before the run's exit is acknowledged, after which the shim drops its secrets.
+func (l *launchedTask) failedOutput(id task.RunID, shimPid int) failedOutput {
+	o := failedOutput{launch: l, id: id}
+	if p := l.processes[id.Process]; len(p.Secrets)+len(p.SecretFiles) > 0 {
+		o.secrets = mask.New(client.KnownSecrets(l.dir, shimPid, id))
 	}
-	if s.Tail != "" {
-		return l.excerpt(id, "stderr", s), ""
+	return o
+}
+
+// tails returns an excerpt of the run's stderr, whose end the shim may have put in its status, and of its
+// stdout.
+func (o failedOutput) tails(run machine.Run, s protocol.Status) (stderr, stdout string) {
+	if o.launch.processes[o.id.Process].Stderr != task.StderrToStdout {
+		return o.excerpt(run, "stderr", s), o.excerpt(run, "stdout", protocol.Status{})
 	}
-	return l.excerpt(id, "stdout", s), ""
+	return o.excerpt(run, "stdout", s), ""
+}
+
+// excerpt returns the lines of one stream that explain the failure. It prefers the log file, which has
+// more of a long stack trace than the status.
+func (o failedOutput) excerpt(run machine.Run, stream string, s protocol.Status) string {
+	log := o.readLogEnd(stream)
+	end := s.Tail
+	if strings.HasSuffix(log, end) {
+		end = log
+	}
+	oldLines := 0
+	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= logscan.FinalOutputWindow }
+	if size, ok := o.sizeFrom(stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
+		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
+	}
+	output := o.clean(end)
+	switch {
+	case run.Stop != nil: // its last lines usually show only its shutdown
+		return prependError(o.errorBefore(stream, log, time.Unix(0, run.Stop.At.Wall)), lastLines(output, oldLines))
+	case run.Kill == "" && o.hasFinalOutput(stream):
+		return linesUpToError(output, oldLines)
+	}
+	return lastLines(output, oldLines)
+}
+
+// clean returns the end of a log without secrets, escape sequences and the earlier updates of a progress bar.
+// It keeps the number of lines.
+func (o failedOutput) clean(end string) string {
+	if len(end) == protocol.MaxTail || len(end) == searchedBytes { // it may begin within a secret or a URL
+		end = text.RedactFirstWord(o.secrets.MaskTail(end))
+	} else {
+		end = o.secrets.Mask(end)
+	}
+	lines := strings.Split(text.StripEscapes(end), "\n")
+	for i, line := range lines {
+		lines[i] = logscan.LastUpdate(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// errorBefore returns the last error in the end of a log that the run has written before its stop signal, or "".
+func (o failedOutput) errorBefore(stream, log string, stop time.Time) string {
+	size, _ := o.sizeFrom(stream, func(at, _ time.Time) bool { return at.After(stop) })
+	afterStop := min(max(size, 0), int64(len(log)))
+	before := strings.TrimSuffix(log[:len(log)-int(afterStop)], "\n")
+	if before == "" {
+		return ""
+	}
+	lines := strings.Split(o.clean(log), "\n") // a secret may continue after the signal
+	lines = lines[:strings.Count(before, "\n")+1]
+	i := logscan.LastError(lines)
+	if i < 0 {
+		return ""
+	}
+	return strings.TrimSpace(lines[i])
+}
+
+// hasFinalOutput reports whether a stream has not fallen silent long before the other one.
+func (o failedOutput) hasFinalOutput(stream string) bool {
+	own := o.statLog(stream)
+	return own == nil || !slices.ContainsFunc([]string{"stdout", "stderr"}, func(name string) bool {
+		other := o.statLog(name)
+		return other != nil && other.ModTime().Sub(own.ModTime()) > logscan.FinalOutputWindow
+	})
 }
 
 // statLog describes a log file. It returns nil if the file cannot be read.
-func (l *launchedTask) statLog(id task.RunID, stream string) os.FileInfo {
-	f, err := safefile.Open(string(l.dir), l.dir.Logs(id)+"/"+stream)
+func (o failedOutput) statLog(stream string) os.FileInfo {
+	f, err := safefile.Open(string(o.launch.dir), o.launch.dir.Logs(o.id)+"/"+stream)
 	if err != nil {
 		return nil
 	}
@@ -46,105 +121,28 @@ func (l *launchedTask) statLog(id task.RunID, stream string) os.FileInfo {
 	return info
 }
 
-// excerpt returns the lines of one stream that explain a failure. It prefers the log file, which has
-// more of a long stack trace than the status.
-func (l *launchedTask) excerpt(id task.RunID, stream string, s protocol.Status) string {
-	end := s.Tail
-	if log := l.readLogEnd(id, stream); strings.HasSuffix(log, end) {
-		end = log
-	}
-	oldLines := 0
-	isFinal := func(at, lastWrite time.Time) bool { return lastWrite.Sub(at) <= logscan.FinalOutputWindow }
-	if size, ok := l.sizeFrom(id, stream, isFinal); ok && s.Dropped == 0 && size < int64(len(end)) {
-		oldLines = strings.Count(end[:len(end)-int(size)], "\n")
-	}
-	if len(end) == protocol.MaxTail || len(end) == searchedBytes { // it may begin within a URL
-		end = text.RedactFirstWord(end)
-	}
-	return lastLines(text.StripEscapes(end), oldLines)
-}
-
 // readLogEnd returns the end of a log, or "" if it cannot be read.
-func (l *launchedTask) readLogEnd(id task.RunID, stream string) string {
+func (o failedOutput) readLogEnd(stream string) string {
 	uid := os.Geteuid()
-	if u, err := l.user(l.processes[id.Process]); err == nil {
+	if u, err := o.launch.user(o.launch.processes[o.id.Process]); err == nil {
 		uid = u.UID
 	}
-	log, err := sandbox.ReadLogTail(l.dir, id, stream, uid, searchedBytes)
+	log, err := sandbox.ReadLogTail(o.launch.dir, o.id, stream, uid, searchedBytes)
 	if err != nil {
 		return ""
 	}
 	return string(log)
 }
 
-// addErrorsBeforeStop extends the excerpts of a run that has had its stop signal, because they
-// usually show only its shutdown. stop may be nil.
-func (l *launchedTask) addErrorsBeforeStop(e *machine.Ended, stop *machine.StopState) {
-	if stop == nil {
-		return
-	}
-	at := time.Unix(0, stop.At.Wall)
-	stdout := l.errorBefore(e.RunID, "stdout", at)
-	if l.processes[e.Process].Stderr == task.StderrToStdout {
-		e.Tail = prependError(stdout, e.Tail)
-		return
-	}
-	e.Tail = prependError(l.errorBefore(e.RunID, "stderr", at), e.Tail)
-	e.StdoutTail = prependError(stdout, e.StdoutTail)
-}
-
-// errorBefore returns the last error that a run has logged before its stop signal, or "".
-func (l *launchedTask) errorBefore(id task.RunID, stream string, stop time.Time) string {
-	log := l.readLogEnd(id, stream)
-	size, _ := l.sizeFrom(id, stream, func(at, _ time.Time) bool { return at.After(stop) })
-	afterStop := min(max(size, 0), int64(len(log)))
-	lines := strings.Split(log[:len(log)-int(afterStop)], "\n")
-	i := logscan.LastError(lines)
-	if i < 0 {
-		return ""
-	}
-	return strings.TrimSpace(text.StripEscapes(lines[i]))
-}
-
-// prependError puts a message above an excerpt, as that of a stack trace would be. It leaves an excerpt
-// unchanged that has such a message already, or ends with this one.
-func prependError(message, excerpt string) string {
-	const maxMessageBytes = 400
-	message, _ = logscan.ShortenJSON(text.RedactURLs(message), maxMessageBytes)
-	message = lastLines(text.TruncateMiddle(message, maxMessageBytes), 0)
-	head := message + "\n" + logscan.Omission + "\n"
-	isRedundant := strings.HasSuffix(excerpt, message) || strings.Contains(excerpt, logscan.Omission)
-	if excerpt == "" || isRedundant {
-		return excerpt
-	}
-	if extended := head + fitJSON(excerpt, tailBytes-len(head)); len(extended) <= tailBytes {
-		return extended
-	}
-	return excerpt
-}
-
-// fitJSON shortens the JSON log lines of an excerpt that exceeds limit bytes. Unlike a cut, that leaves
-// them valid.
-func fitJSON(excerpt string, limit int) string {
-	if len(excerpt) <= limit {
-		return excerpt
-	}
-	lines := strings.Split(excerpt, "\n")
-	for i, line := range lines {
-		lines[i], _ = logscan.ShortenJSON(line, limit/len(lines)-len("\n"))
-	}
-	return strings.Join(lines, "\n")
-}
-
 // sizeFrom returns the number of bytes in a log from the first write whose time matches. ok is false
 // unless the log's timestamps show an earlier write.
-func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, lastWrite time.Time) bool) (size int64, ok bool) {
+func (o failedOutput) sizeFrom(stream string, matches func(at, lastWrite time.Time) bool) (size int64, ok bool) {
 	const recordSize, maxRecords = protocol.TimesRecordSize, 1024
-	log := l.statLog(id, stream)
+	log := o.statLog(stream)
 	if log == nil {
 		return 0, false
 	}
-	index, err := safefile.Open(string(l.dir), l.dir.Logs(id)+"/"+protocol.TimesName(stream))
+	index, err := safefile.Open(string(o.launch.dir), o.launch.dir.Logs(o.id)+"/"+protocol.TimesName(stream))
 	if err != nil {
 		return 0, false
 	}
@@ -163,37 +161,4 @@ func (l *launchedTask) sizeFrom(id task.RunID, stream string, matches func(at, l
 		ok = true
 	}
 	return 0, false
-}
-
-// lastLines returns the logscan.Excerpt of output, whose first oldLines were written well before its end,
-// as at most tailBytes of valid UTF-8 without a trailing newline. Control characters other than tabs are
-// replaced with spaces to make the result safe for terminals.
-func lastLines(output string, oldLines int) string {
-	lines := strings.Split(strings.TrimRight(output, " \t\r\n"), "\n")
-	if oldLines < len(lines) && logscan.ErrorLine(lines[oldLines:]) < 0 { // an old error does not belong to the final trace
-		lines = lines[oldLines:]
-		oldLines = 0
-	}
-	var selected []string
-	indexes := logscan.Excerpt(lines, tailLines, func(i int) bool { return i >= oldLines })
-	for _, i := range indexes {
-		if i < 0 {
-			selected = append(selected, logscan.Omission)
-		} else {
-			selected = append(selected, lines[i])
-		}
-	}
-	startsWithError := indexes[len(indexes)-1] < len(lines)-1
-	if startsWithError && logscan.ErrorLine(selected) > 0 { // the line at the cut would be taken for the error
-		selected = append(selected, "\t"+logscan.Omission)
-	}
-	excerpt := strings.ToValidUTF8(strings.Join(selected, "\n"), "\ufffd")
-	excerpt = strings.Map(func(r rune) rune {
-		isControl := r < ' ' || r == 0x7f
-		if isControl && r != '\n' && r != '\t' {
-			return ' '
-		}
-		return r
-	}, excerpt)
-	return text.Tail(fitJSON(excerpt, tailBytes), tailBytes)
 }

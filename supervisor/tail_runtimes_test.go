@@ -1,12 +1,14 @@
 package supervisor
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
@@ -47,12 +49,67 @@ const (
 	checkExit = "exited with status 0: check web/up is unhealthy: 3 consecutive failures"
 )
 
+// A crash's own message also wins over an error that the program has logged before.
 func TestCauseOfRealCrashes(t *testing.T) {
 	for _, c := range readCrashes(t) {
-		run := machine.Run{Tail: lastLines("starting\n"+c.output, 0)}
-		if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
+		for _, start := range []string{"starting\n", "FATAL no huge pages\nINFO starting\n"} {
+			run := machine.Run{Tail: linesUpToError(start+c.output, 0)}
+			if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
+				t.Errorf("%s after %q: got %s, want %s", c.name, start, got, want)
+			}
+		}
+	}
+}
+
+func TestCauseOfRealCrashesInJSON(t *testing.T) {
+	for _, c := range readCrashes(t) {
+		line, err := json.Marshal(map[string]string{"level": "error", "msg": "no start", "exception": c.output})
+		if err != nil {
+			t.Fatal(err)
+		}
+		run := machine.Run{Tail: linesUpToError(string(line), 0)}
+		message := strings.Join(strings.Fields(c.message), " ")
+		if got, want := displayedCause(t, run, crashExit), `"no start: `+message+`"`; got != want {
 			t.Errorf("%s: got %s, want %s", c.name, got, want)
 		}
+	}
+}
+
+func TestCauseOfRealServers(t *testing.T) {
+	paths, err := filepath.Glob("testdata/servers/*.txt")
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no servers: %v", err)
+	}
+	for _, path := range paths {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		header, output, _ := strings.Cut(string(data), "\n--- stdout\n")
+		_, want, _ := strings.Cut(header, "\n")
+		stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
+		run := machine.Run{Tail: linesUpToError(stderr, 0), StdoutTail: linesUpToError(stdout, 0)}
+		if got := displayedCause(t, run, crashExit); got != `"`+want+`"` {
+			t.Errorf("%s: got %s, want %q", path, got, want)
+		}
+	}
+}
+
+// Before OTP 26, the virtual machine repeats the error on both streams, at any length.
+func TestCauseOfOlderElixirRelease(t *testing.T) {
+	const message = "** (MatchError) no match of right hand side value: {:error, :econnrefused}"
+	term := "{application_start_failure,mailer," + strings.Repeat("{gen_server,init_it,2},", 200) + "}"
+	notice := "Kernel pid terminated (application_controller) (" + term[:100] + ")"
+	stdout := "[notice] Application mailer exited\n    ** (EXIT) an exception was raised:\n        " + message + "\n" +
+		strings.Repeat("            (stdlib 4.2) gen_server.erl:851: :gen_server.init_it/2\n", 6) +
+		`{"Kernel pid terminated",application_controller,"` + term + `"}`
+	run := machine.Run{Tail: linesUpToError(notice+"\n\nCrash dump is being written to: erl_crash.dump...done", 0)}
+	if got := displayedCause(t, run, crashExit); got != `"`+notice+`"` {
+		t.Errorf("without a message: got %s, want the notice", got)
+	}
+	run.StdoutTail = linesUpToError(stdout, 0)
+	if got := displayedCause(t, run, crashExit); got != `"`+message+`"` {
+		t.Errorf("got %s, want %q", got, message)
 	}
 }
 
@@ -62,7 +119,7 @@ func TestEarlierCrashIsNotTheCause(t *testing.T) {
 	later := append(crashes, realCrash{name: "a plain line", message: "no license", output: "no license\n"})
 	for _, worker := range crashes {
 		for _, c := range later {
-			run := machine.Run{Tail: lastLines(worker.output+strings.Repeat("served\n", tailLines)+c.output, 0)}
+			run := machine.Run{Tail: linesUpToError(worker.output+strings.Repeat("served\n", logscan.TailLines)+c.output, 0)}
 			if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
 				t.Errorf("%s after %s: got %s, want %s", c.name, worker.name, got, want)
 			}
@@ -76,7 +133,7 @@ func TestCauseInLongJSONLine(t *testing.T) {
 	for _, size := range []int{0, 200, 500, 5000} {
 		padding := strings.Repeat("x", size)
 		fatal := `{"level":"fatal","caller":"` + padding + `","msg":"opening the store failed","error":"cannot reach db7","stack":"` + padding + `"}`
-		bye := strings.Repeat(`{"level":"info","caller":"`+padding+`","msg":"bye"}`+"\n", tailLines)
+		bye := strings.Repeat(`{"level":"info","caller":"`+padding+`","msg":"bye"}`+"\n", logscan.TailLines)
 		crashed := machine.Run{Tail: lastLines(bye+fatal, 0)}
 		stopped := machine.Run{Tail: prependError(fatal, lastLines(bye, 0))}
 		for _, stdout := range []string{"", "ready"} {

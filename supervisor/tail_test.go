@@ -61,3 +61,40 @@ func TestLastLines(t *testing.T) {
 		}
 	}
 }
+
+// Lines are separated by "|" here.
+func TestErrorBeforeShutdown(t *testing.T) {
+	const bye = "|INFO a|INFO b|INFO c|INFO d|INFO e|INFO bye"
+	const trace = "java.sql.SQLException: no db7|\tat A.b(A.java:1)|\tat A.c(A.java:2)"
+	for name, c := range map[string]struct {
+		output   string
+		oldLines int
+		want     string
+	}{
+		"routine lines follow":     {"INFO hello|ERROR no db7" + bye, 0, "ERROR no db7"},
+		"a harmless error":         {"ERROR no huge pages|INFO hello|ERROR no db7" + bye, 0, "ERROR no db7"},
+		"a later, higher level":    {"ERROR no huge pages|FATAL no db7" + bye, 0, "FATAL no db7"},
+		"a later, lower level":     {"FATAL no db7|ERROR interrupted" + bye, 0, "FATAL no db7"},
+		"adjacent errors":          {"ERROR no db7|ERROR b|ERROR c|ERROR d|ERROR e|ERROR aborting" + bye, 0, "ERROR no db7 […] ERROR aborting"},
+		"a repeated error":         {"ERROR no db7 (try 1)|ERROR no db7 (try 2)" + bye, 0, "ERROR no db7 (try 2)"},
+		"an error of two lines":    {"FATAL:  bad files|DETAIL:  version 14|LOG:  shut down", 0, "FATAL:  bad files […] DETAIL:  version 14"},
+		"an error with a trace":    {"ERROR no start|" + trace + bye, 0, "java.sql.SQLException: no db7"},
+		"a crash, then shutdown":   {"ERROR no huge pages|INFO hello|" + trace + bye, 0, "java.sql.SQLException: no db7"},
+		"a last warning":           {"ERROR no huge pages|INFO hello|WARN no db7", 0, "ERROR no huge pages […] WARN no db7"},
+		"a last line has no level": {"ERROR no huge pages|INFO hello|no db7", 0, "no db7"},
+		"a level in its message":   {"ERROR no huge pages|cannot open LOG file", 0, "cannot open LOG file"},
+		"an old error":             {"ERROR no huge pages" + bye, 1, "INFO bye"},
+		"only a warning":           {"WARN no huge pages" + bye, 0, "INFO bye"},
+		"a routine line quotes it": {"INFO retrying after ERROR 7" + bye, 0, "INFO bye"},
+		"in brackets":              {"10:00 [core:error] no db7|10:00 [notice] bye", 0, "10:00 [core:error] no db7"},
+		"in logfmt":                {"ts=1 level=error msg=db7|ts=1 level=info msg=bye", 0, "ts=1 level=error msg=db7"},
+		"between tabs":             {"1.5\terror\tno db7|1.5\tinfo\tbye", 0, "1.5 error no db7"},
+		"as a number":              {`{"level":50,"msg":"no db7"}|{"level":30,"msg":"bye"}`, 0, "no db7"},
+		"adjacent in JSON":         {`{"s":"F","msg":"no db7"}|{"s":"F","msg":"aborting"}`, 0, "no db7 […] aborting"},
+	} {
+		run := machine.Run{Tail: linesUpToError(strings.ReplaceAll(c.output, "|", "\n")+"\n", c.oldLines)}
+		if got := displayedCause(t, run, crashExit); got != `"`+c.want+`"` {
+			t.Errorf("%s: got %s, want %q", name, got, c.want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -61,7 +62,8 @@ func (r *taskReader) unrecordedExit(run task.RunID) machine.Exit {
 		e.Exit = &s.Exit
 	}
 	if err == nil && s.State == protocol.Ended {
-		e.Signals, e.Tail = s.Signals, s.Tail
+		e.Signals = s.Signals
+		e.Tail = MaskedTail(s, mask.New(client.KnownSecrets(r.dir, 0, run))) // the shim is gone
 		e.At = machine.Instant{Boot: s.EndedBoot, Wall: s.EndedWall}
 	}
 	return e

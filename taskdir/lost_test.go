@@ -7,9 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/leaky"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // If the shim and supervisor in a container die together, the end of the task is never
@@ -70,4 +75,29 @@ func TestReadExitedContainer(t *testing.T) {
 	if v := mustRead(t, kept.dir); v.Finished() {
 		t.Errorf("state with a running shim = %s, want unfinished", v.State.State)
 	}
+}
+
+// No supervisor has masked the end of stderr that the shim has left.
+func TestUnrecordedExitHasNoSecret(t *testing.T) {
+	needs.Time(t)
+	runs := filepath.Join(t.TempDir(), "slaves/S1/frameworks/F1/executors/e/runs")
+	id := runID("p", 0)
+	w := newTestTask(t, runs, "c", task.Process{Name: "p"}).begin()
+	w.start(id)
+	secret := filepath.Join(t.TempDir(), "password")
+	spec := protocol.Spec{Args: []string{"p"}, Cwd: "/", Dest: "file", Mode: "standard", LogDir: "logs", SecretFiles: []string{"PASSWORD=" + secret}}
+	if err := client.WriteSpec(w.dir, id, spec); err != nil {
+		t.Fatal(err)
+	}
+	rapid.Check(t, func(rt *rapid.T) {
+		log := leaky.Draw(rt)
+		status := protocol.Status{State: protocol.Ended, Pid: 4711, Exit: 3, Signal: -1, Tail: log.Text[max(0, len(log.Text)-protocol.MaxTail):]}
+		w.writeFile(secret, []byte(log.Secret))
+		w.writeFile(w.dir.Status(id), status.Append(nil))
+		run := mustRead(t, w.dir).State.Processes[0].Last()
+		if run.Tail == "" {
+			rt.Fatal("the run has no output")
+		}
+		leaky.CheckSecret(rt, "the output", run.Tail)
+	})
 }

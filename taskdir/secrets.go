@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/mask"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/shim/spawn"
 	"github.com/dewarhq/dewar/task"
 )
@@ -52,4 +55,23 @@ func (v *View) outdatedSecretsOf(id task.RunID) (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// SecretsToMask returns what must not be quoted from the output of a process; see client.KnownSecrets.
+func (v *View) SecretsToMask(process string) mask.Secrets {
+	for _, p := range v.State.Processes {
+		if run := p.Last(); p.Name == process && run != nil { // the only one whose values the shim may keep
+			return mask.New(client.KnownSecrets(v.Dir, v.Shim, task.RunID{Process: process, Run: run.Run}))
+		}
+	}
+	return mask.Secrets{}
+}
+
+// MaskedTail returns the end of stderr in a run's status without the values of secrets, and without the
+// rest of a URL at its start.
+func MaskedTail(s protocol.Status, secrets mask.Secrets) string {
+	if len(s.Tail) < protocol.MaxTail {
+		return secrets.Mask(s.Tail)
+	}
+	return text.RedactFirstWord(secrets.MaskTail(s.Tail))
 }

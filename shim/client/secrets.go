@@ -5,18 +5,21 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/shim/spawn"
 	"github.com/dewarhq/dewar/task"
 )
 
 // maxSecretsSize is far more than the 64 KB of secrets that a run can have, with their lengths.
 const maxSecretsSize = 1 << 20
 
-// ReadSecrets returns the values of the secrets that a live run was started with, ordered as by
-// spawn.CurrentSecrets. It reads them from the memory of the shim with the given pid, which
+// ReadSecrets returns the values of the secrets that a run was started with, ordered as by
+// spawn.CurrentSecrets, until its exit is acknowledged. It reads them from the memory of the shim with the given pid, which
 // requires the shim's user or root. The result is nil if the shim has not kept any, as is the
 // case with older shims.
 func ReadSecrets(dir task.Dir, shim int, r task.RunID) ([][]byte, error) {
@@ -35,6 +38,30 @@ func ReadSecrets(dir task.Dir, shim int, r task.RunID) ([][]byte, error) {
 		data = data[end:]
 	}
 	return values, nil
+}
+
+// KnownSecrets returns the values that a run may have got for its secrets, so that they can be masked: those
+// that the shim with the given pid still keeps, and those in the files now. It omits what it cannot read.
+//
+// It returns nothing for another user's task. That user could name any file as a secret, and have guesses at
+// its content confirmed.
+func KnownSecrets(dir task.Dir, shim int, r task.RunID) [][]byte {
+	spec, owner, err := ReadSpec(dir, r)
+	if err != nil || owner != os.Geteuid() || len(spec.Secrets)+len(spec.SecretFiles) == 0 {
+		return nil
+	}
+	kept, _ := ReadSecrets(dir, shim, r) // the shim drops them once the run's exit is recorded
+	spec.Secrets = slices.DeleteFunc(spec.Secrets, isSpecialFile)
+	spec.SecretFiles = slices.DeleteFunc(spec.SecretFiles, isSpecialFile)
+	return append(kept, spawn.CurrentSecrets(&spec, nil)...)
+}
+
+// isSpecialFile reports whether the path in a NAME=path is not a regular file. Reading a pipe would take
+// its value from the next run.
+func isSpecialFile(secret string) bool {
+	_, path, _ := strings.Cut(secret, "=")
+	info, err := os.Stat(path)
+	return err == nil && !info.Mode().IsRegular()
 }
 
 // readMemfd reads another process's descriptor, provided that it is the memfd with the given

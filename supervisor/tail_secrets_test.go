@@ -1,0 +1,58 @@
+package supervisor
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/shim/protocol"
+	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/leaky"
+	"github.com/dewarhq/dewar/test/support/needs"
+)
+
+// The journal has no secret, and the sentences that statuses, notifications and Mesos get have no credentials.
+func TestStoredOutputRevealsNothing(t *testing.T) {
+	needs.Time(t)
+	dir := task.Dir(t.TempDir())
+	id := task.RunID{Process: "web"}
+	secretPath := filepath.Join(t.TempDir(), "password")
+	logPath := dir.Logs(id) + "/stderr"
+	process := task.Process{Name: "web", SecretFiles: map[string]string{"PASSWORD": "password"}}
+	launch := newLaunchedTask(dir, task.Launch{Task: task.Task{Processes: []task.Process{process}}}, "")
+	spec := protocol.Spec{Args: []string{"web"}, Cwd: "/", Dest: "file", Mode: "standard", LogDir: "logs", SecretFiles: []string{"PASSWORD=" + secretPath}}
+	if err := errors.Join(client.WriteSpec(dir, id, spec), os.MkdirAll(dir.Logs(id), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		log := leaky.Draw(t)
+		logged := rapid.SampledFrom([]string{log.Text, ""}).Draw(t, "log") // without it, there is only the shim's tail
+		if err := errors.Join(os.WriteFile(secretPath, []byte(log.Secret), 0o600), os.WriteFile(logPath, []byte(logged), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		status := protocol.Status{Tail: log.Text[max(0, len(log.Text)-protocol.MaxTail):]}
+		run := machine.Run{Stop: rapid.SampledFrom([]*machine.StopState{nil, {At: machine.Instant{Wall: time.Now().UnixNano()}}}).Draw(t, "stop")}
+		run.Tail, _ = launch.failedOutput(id, 0).tails(run, status)
+		run.StdoutTail = rapid.SampledFrom([]string{"", "ready"}).Draw(t, "stdout")
+		if run.Tail == "" {
+			t.Fatal("nothing was stored")
+		}
+		leaky.CheckSecret(t, "the journal", run.Tail)
+
+		failure := health.Failure{Process: "web", Exit: crashExit, Output: run.ErrorMessage()}
+		message := strings.Join(run.QuoteOutput(), "; ")
+		leaky.Check(t, "the health summary", failure.Output)
+		leaky.Check(t, "the one-line cause", failure.QuoteOutput())
+		leaky.Check(t, "the final message", message)
+		leaky.Check(t, "the reworded final message", health.Reword(message))
+		leaky.Check(t, "the failure of an update", health.Reword("process web "+crashExit+health.OutputLabel+failure.Output))
+	})
+}
