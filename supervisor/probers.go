@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -59,7 +60,9 @@ func (f *proberFactory) forCheck(id task.RunID, c *task.Check) (healthcheck.Prob
 		run, _ := f.machine.RunWithoutChecks(id)
 		return notify.New(f.launch.dir.Run(id), bootToTime(max(run.Started.Boot, f.machine.UnpausedAt)), time.Duration(c.Notify.MaxAge)), nil
 	}
-	return socket.New(c, f.socketPlace(id))
+	place := f.socketPlace(id)
+	place.SecretsToMask = f.secretsToMask(id)
+	return socket.New(c, place)
 }
 
 // forCommand returns a prober that runs a check's command. If the supervisor cannot run it, the
@@ -73,7 +76,35 @@ func (f *proberFactory) forCommand(id task.RunID, c *task.Check) healthcheck.Pro
 		ExecContext: place, Name: "check " + id.Process + "/" + c.Name, Shell: c.Shell, Argv: c.Argv,
 		Env:    sandbox.FormatEnv(c.Env),
 		Budget: func() task.Resources { return sandbox.CheckBudget(&f.launch.Task, *f.resized.Load(), id.Process) },
+
+		SecretsToMask: f.secretsToMask(id),
 	})
+}
+
+// secretsToMask returns a function that reads the secrets which a check of a run must not quote, or nil if
+// there are none. Any process may respond to a check of the task, so that masks the secrets of all.
+func (f *proberFactory) secretsToMask(id task.RunID) func() [][]byte {
+	var names []string
+	for i := range f.launch.Task.Processes {
+		p := &f.launch.Task.Processes[i]
+		isTarget := id.Process == "" || id.Process == p.Name
+		if isTarget && len(p.Secrets)+len(p.SecretFiles) > 0 {
+			names = append(names, p.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	dir := f.launch.dir
+	shim := f.shimPid()
+	return func() (values [][]byte) {
+		for _, name := range names {
+			if run, err := latestRun(dir, name); err == nil { // otherwise the process has not started
+				values = append(values, client.KnownSecrets(dir, shim, run)...)
+			}
+		}
+		return values
+	}
 }
 
 // syncLimits makes later probes use the task's current limits. It must precede the first probe.

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -38,7 +41,24 @@ func (p *prober) Probe(deadline time.Time) healthcheck.Result {
 
 func (p *prober) probeOnce(deadline time.Time) healthcheck.Result {
 	timeout := time.Until(deadline)
-	return p.run(deadline).probeResult(timeout)
+	r := p.run(deadline)
+	r.Output = p.maskSecrets(r.Output)
+	return r.probeResult(timeout)
+}
+
+// maskSecrets returns the output of the command without the values of secrets.
+func (p *prober) maskSecrets(output []byte) []byte {
+	if len(output) < mask.MinLength {
+		return output
+	}
+	values := p.cmd.Secrets
+	if p.cmd.SecretsToMask != nil {
+		values = slices.Concat(values, p.cmd.SecretsToMask())
+	}
+	if len(output) < cmp.Or(p.cmd.TailSize, defaultTailSize) {
+		return []byte(mask.New(values).Mask(string(output)))
+	}
+	return []byte(mask.New(values).MaskTail(string(output)))
 }
 
 func (p *prober) Close() error {

@@ -6,7 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/test/support/leaky"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A probe passes with whichever version of a secret the server accepts, and logs in with a wrong
@@ -67,4 +71,26 @@ func TestReplacedSecret(t *testing.T) {
 			t.Fatalf("%s: got %+v after trying %q, want %s after %q", step.name, result, tried, step.want, step.tried)
 		}
 	}
+}
+
+func TestProbeRevealsNothing(t *testing.T) {
+	needs.Time(t)
+	f := newFixture(t, nil)
+	var secret string
+	c := f.shell("c", "cat output; exit 1")
+	c.SecretsToMask = func() [][]byte { return [][]byte{[]byte(secret)} }
+	prober := f.Prober(c)
+	defer prober.Close()
+	rapid.Check(t, func(t *rapid.T) {
+		log := leaky.Draw(t)
+		secret = log.Secret
+		if err := os.WriteFile(filepath.Join(f.dir.Sandbox(), "output"), []byte(log.Text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		result := prober.Probe(time.Now().Add(time.Minute))
+		if result.Excerpt == "" {
+			t.Fatalf("got %+v, want an excerpt", result)
+		}
+		leaky.Check(t, "the excerpt", result.Excerpt)
+	})
 }

@@ -91,7 +91,7 @@ func (p *grpcProber) call(l *probeConn, deadline time.Time) healthcheck.Result {
 	if err != nil {
 		return errorResult(healthcheck.Body, err)
 	}
-	return grpcResult(resp, message)
+	return grpcResult(resp, message, p.process)
 }
 
 // newRequest returns the HTTP request for one call. Servers such as Kestrel and Tomcat reject a
@@ -134,7 +134,7 @@ const unimplemented = 12
 // grpcResult interprets the message and the status, which is in the trailer or, if there is no
 // message, in the header. A server without the health service gives no evidence about its
 // health, so the check is misconfigured.
-func grpcResult(resp *http.Response, message []byte) healthcheck.Result {
+func grpcResult(resp *http.Response, message []byte, process ProcessContext) healthcheck.Result {
 	result := healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Body}
 	trailer := resp.Trailer
 	if trailer.Get("Grpc-Status") == "" { // a trailers-only response
@@ -149,7 +149,7 @@ func grpcResult(resp *http.Response, message []byte) healthcheck.Result {
 	case code >= len(codeNames):
 		result.Reason = fmt.Sprintf("gRPC status %d", code)
 	case code != 0:
-		result.Reason = healthcheck.Clean(fmt.Sprintf("gRPC status %s %s", codeNames[code], statusMessage(trailer)))
+		result.Reason = healthcheck.Clean(fmt.Sprintf("gRPC status %s %s", codeNames[code], process.maskSecrets(statusMessage(trailer))))
 	default:
 		serving, err := servingStatus(message)
 		if err != nil {

@@ -167,7 +167,8 @@ func (p *httpProber) statusMismatch(code int) string {
 
 // evaluate compares the response with what the check expects.
 func (p *httpProber) evaluate(mismatch, body string) healthcheck.Result {
-	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(body)}
+	masked := p.process.maskSecrets(body)
+	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(masked)}
 	switch {
 	case mismatch != "":
 		result.Outcome = judge.Fail
@@ -175,9 +176,9 @@ func (p *httpProber) evaluate(mismatch, body string) healthcheck.Result {
 		result.Reason = mismatch
 	case p.check.Expect != "" && p.check.Method != http.MethodHead && !strings.EqualFold(strings.TrimSpace(body), strings.TrimSpace(p.check.Expect)):
 		result.Outcome = judge.Fail
-		got := task.Quote(abbreviate(body))
-		if text.IsHTML(body) {
-			got = "is an " + abbreviate(text.SummarizeHTML(body))
+		got := task.Quote(abbreviate(masked))
+		if text.IsHTML(masked) {
+			got = "is an " + abbreviate(text.SummarizeHTML(masked))
 		}
 		result.Reason = fmt.Sprintf("response body %s, expected %s", got, task.Quote(abbreviate(p.check.Expect)))
 		if p.check.Expect == task.DefaultHTTP().Expect {

@@ -36,12 +36,12 @@ func (p *tcpProber) Probe(deadline time.Time) healthcheck.Result {
 		if p.check.Expect == "" {
 			return healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Connect}
 		}
-		return expectPrefix(conn, []byte(p.check.Expect))
+		return p.expectPrefix(conn, []byte(p.check.Expect))
 	})
 }
 
 // expectPrefix reads until the received data starts with want, or no longer can.
-func expectPrefix(conn net.Conn, want []byte) healthcheck.Result {
+func (p *tcpProber) expectPrefix(conn net.Conn, want []byte) healthcheck.Result {
 	var got []byte
 	buf := make([]byte, min(len(want), maxBody))
 	for len(got) < len(want) && bytes.HasPrefix(want, got) {
@@ -49,14 +49,15 @@ func expectPrefix(conn net.Conn, want []byte) healthcheck.Result {
 		got = append(got, buf[:n]...)
 		if err != nil && len(got) < len(want) {
 			result := errorResult(healthcheck.Body, err)
-			result.Excerpt = healthcheck.Clean(string(got))
+			result.Excerpt = healthcheck.Clean(p.process.maskSecrets(string(got)))
 			return result
 		}
 	}
-	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(string(got))}
+	masked := p.process.maskSecrets(string(got))
+	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(masked)}
 	if !bytes.HasPrefix(got, want) {
 		result.Outcome = judge.Fail
-		result.Reason = healthcheck.Clean(fmt.Sprintf("received %s, expected %s", task.Quote(abbreviate(string(got))), task.Quote(abbreviate(string(want)))))
+		result.Reason = healthcheck.Clean(fmt.Sprintf("received %s, expected %s", task.Quote(abbreviate(masked)), task.Quote(abbreviate(string(want)))))
 	}
 	return result
 }

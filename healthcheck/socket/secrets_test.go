@@ -1,0 +1,55 @@
+package socket_test
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/healthcheck/socket"
+	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/leaky"
+)
+
+func withSecret(value string) socket.ProcessContext {
+	return socket.ProcessContext{SecretsToMask: func() [][]byte { return [][]byte{[]byte(value)} }}
+}
+
+func TestResultRevealsNothing(t *testing.T) {
+	var response atomic.Value
+	body := func() string { return response.Load().(string) }
+	l := listen(t, "tcp4", "127.0.0.1:0")
+	go http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body()) }))
+	tcp := tcpCheck(serve(t, func(c net.Conn) { _, _ = io.WriteString(c, body()) }))
+	tcp.TCP.Send = "\r\n"
+	tcp.TCP.Expect = strings.Repeat("x", 4096)
+	grpc := grpcCheckFor(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/grpc")
+		w.Header().Set("Grpc-Status", "14")
+		w.Header().Set("Grpc-Message", url.PathEscape(body()[:min(len(body()), 2000)]))
+	}))
+	checks := []*task.Check{httpCheck(l.Addr().String()), tcp, grpc}
+	rapid.Check(t, func(rt *rapid.T) {
+		log := leaky.Draw(rt)
+		response.Store(log.Text)
+		result := probeIn(t, checks[rapid.IntRange(0, len(checks)-1).Draw(rt, "check")], withSecret(log.Secret), 10*time.Second)
+		leaky.Check(rt, "the reason", result.Reason)
+		leaky.Check(rt, "the excerpt", result.Excerpt)
+	})
+}
+
+func TestResponseIsJudgedBeforeMasking(t *testing.T) {
+	const value = "kettle-4471"
+	c := httpCheck(serveRaw(t, "HTTP/1.1 200 OK\r\n\r\n"+value))
+	c.HTTP.Expect = value
+	if result := probeIn(t, c, withSecret(value), 10*time.Second); result.Outcome != judge.OK || result.Excerpt != "xxxxx" {
+		t.Errorf("got %+v, want a success with a masked excerpt", result)
+	}
+}
