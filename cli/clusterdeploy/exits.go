@@ -3,11 +3,9 @@ package clusterdeploy
 import (
 	"context"
 	"slices"
-	"time"
 
+	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -18,32 +16,6 @@ import (
 // The old task is read while the update runs. If that has no result by the end of the update, the observers
 // count as absent, and the deployment does not wait for them.
 
-// runsTimeout limits the requests for the runs of a task.
-const runsTimeout = 3 * time.Second
-
-// taskRuns holds the retained runs of a task by process.
-type taskRuns map[string][]taskview.RunOverview
-
-// readRuns returns nil if the scheduler or the host's observer cannot report the runs.
-func readRuns(ctx context.Context, c *client.Client, id string) taskRuns {
-	ctx, cancel := context.WithTimeout(ctx, runsTimeout)
-	defer cancel()
-	list, err := c.TaskRuns(ctx, id)
-	if err != nil {
-		return nil
-	}
-	runs := make(taskRuns)
-	for _, r := range list.Runs {
-		runs[r.Process] = append(runs[r.Process], taskview.RunOverview{
-			Run:        r.Run,
-			State:      machine.RunState(r.State),
-			Uptime:     time.Duration(r.Uptime * float64(time.Second)),
-			StopSignal: r.StopSignal,
-		})
-	}
-	return runs
-}
-
 // mustStayUp reports whether a process is restarted after an exit that the file does not declare intended.
 func (d *deployment) mustStayUp(p task.Process) bool {
 	return p.Daemon && !p.Ephemeral && !p.Final && !slices.Contains(d.periodic, p.Name)
@@ -51,26 +23,26 @@ func (d *deployment) mustStayUp(p task.Process) bool {
 
 // readOldRuns begins to read the runs of a task that a step's update replaces. stop ends that at once, and
 // returns the result, or nil.
-func (d *deployment) readOldRuns(ctx context.Context, s *step) (stop func() taskRuns) {
+func (d *deployment) readOldRuns(ctx context.Context, s *step) (stop func() schedutil.TaskRuns) {
 	old := findRunningTask(s.status, func(revision int) bool { return revision != s.revision })
 	if old == nil || !slices.ContainsFunc(s.spec.Task.Processes, d.mustStayUp) {
-		return func() taskRuns { return nil }
+		return func() schedutil.TaskRuns { return nil }
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	result := make(chan taskRuns, 1)
-	go func() { result <- readRuns(ctx, d.client, old.ID) }()
-	return func() taskRuns {
+	result := make(chan schedutil.TaskRuns, 1)
+	go func() { result <- schedutil.ReadRuns(ctx, d.client, old.ID) }()
+	return func() schedutil.TaskRuns {
 		cancel()
 		return <-result
 	}
 }
 
 // warnAboutUpdatedTask calls warnAboutExits for a running task of the step's revision.
-func (d *deployment) warnAboutUpdatedTask(ctx context.Context, s *step, before taskRuns) {
+func (d *deployment) warnAboutUpdatedTask(ctx context.Context, s *step, before schedutil.TaskRuns) {
 	if len(before) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, runsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, schedutil.RunsTimeout)
 	defer cancel()
 	status, err := d.client.JobStatus(ctx, s.Job)
 	if err != nil {
@@ -83,11 +55,11 @@ func (d *deployment) warnAboutUpdatedTask(ctx context.Context, s *step, before t
 }
 
 // warnAboutExits warns about the processes that have begun to exit in a new task; see taskview.BeganToExit.
-func (d *deployment) warnAboutExits(ctx context.Context, s *step, before taskRuns, id string) {
+func (d *deployment) warnAboutExits(ctx context.Context, s *step, before schedutil.TaskRuns, id string) {
 	if len(before) == 0 {
 		return
 	}
-	after := readRuns(ctx, d.client, id)
+	after := schedutil.ReadRuns(ctx, d.client, id)
 	for _, p := range s.spec.Task.Processes {
 		if d.mustStayUp(p) && taskview.BeganToExit(before[p.Name], after[p.Name]) {
 			d.IO.Logf("warning: in job %s, %s %s", s.Job, p.Name, taskview.KeepsExitingWarning)

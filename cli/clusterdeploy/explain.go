@@ -10,7 +10,21 @@ import (
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-// withCause appends the state of an instance, which may be nil, and the end of its log to an error. It
+// logError is a failure with the quotation of a log. That is not part of its message, so that the command can
+// print it first, and end with the cause.
+type logError struct {
+	error
+	log string // see schedutil.FailedTask.QuoteLog
+}
+
+func (e logError) Unwrap() error { return e.error }
+
+// withLog attaches the log of a task to the error of its failure.
+func (s *step) withLog(ctx context.Context, c *client.Client, err error, failed schedutil.FailedTask) error {
+	return logError{error: err, log: failed.QuoteLog(ctx, c, &s.spec.Task, err.Error())}
+}
+
+// withCause adds the state of an instance, which may be nil, and the end of its log to an error. It
 // works after ctx is done.
 func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1.Instance) error {
 	if i == nil || i.Task == nil {
@@ -21,23 +35,23 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 	if cause := schedutil.InstanceCause(ctx, c, i.Task.Job, i.Instance); cause != "" {
 		err = fmt.Errorf("%w\ninstance %d: %s", err, i.Instance, cause)
 	}
-	failed := failedTask{job: s.Job, id: i.Task.ID}
+	failed := schedutil.FailedTask{Job: s.Job, ID: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
-		failed.process = i.Health.LastFailure.Process
+		failed.Process = i.Health.LastFailure.Process
 	}
-	return failed.appendLog(ctx, c, &s.spec.Task, err)
+	return s.withLog(ctx, c, err, failed)
 }
 
-// withFailureLog appends the end of the log of an instance's last failure to an error.
+// withFailureLog adds the end of the log of an instance's last failure to an error.
 func (s *step) withFailureLog(ctx context.Context, c *client.Client, err error, i *v1.Instance) error {
-	failed := failedTask{job: s.Job, id: i.Task.ID}
+	failed := schedutil.FailedTask{Job: s.Job, ID: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
-		failed.id = i.Health.LastFailure.Task
-		failed.process = i.Health.LastFailure.Process
+		failed.ID = i.Health.LastFailure.Task
+		failed.Process = i.Health.LastFailure.Process
 	} else if cause := taskFailure(ctx, c, i.Task); cause != "" {
 		err = fmt.Errorf("%w\nlast failure: %s", err, cause)
 	}
-	return failed.appendLog(ctx, c, &s.spec.Task, err)
+	return s.withLog(ctx, c, err, failed)
 }
 
 // taskFailure returns why a task or its ancestor has failed, or "". It covers the causes that are

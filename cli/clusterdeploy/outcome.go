@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
@@ -83,12 +85,28 @@ func (d *deployment) end(ctx context.Context, err error) error {
 		outcome = outcomeFailed
 	}
 	if outcome == outcomeFailed && d.Atomic && d.hasChanges() {
-		cause, _, _ := strings.Cut(err.Error(), "\n")
-		d.IO.Logf("undoing the deployment: %s", cause)
+		d.announceUndo(err)
 		return errors.Join(err, d.undoAll(ctx))
 	}
 	d.reviewChanges(ctx)
 	return err
+}
+
+// announceUndo prints that an undo begins, unless there is nothing to revert. The undo can take long, and the
+// final error follows it, so the line has the cause unless a rollback has printed that already.
+func (d *deployment) announceUndo(failure error) {
+	needsRevert := func(s *step) bool {
+		return s.change != nil && s.change.before != nil && !s.rolloutIs(v1.UpdateRolledBack)
+	}
+	if !slices.ContainsFunc(d.steps, needsRevert) {
+		return
+	}
+	if d.hasPrintedCause {
+		d.IO.Logf("undoing the deployment")
+		return
+	}
+	cause, _, _ := strings.Cut(failure.Error(), "\n")
+	d.IO.Logf("undoing the deployment: %s", cause)
 }
 
 // reviewChanges finds out what has become of changes that are not undone. That only adds detail to the

@@ -38,6 +38,7 @@ type Result struct {
 	Jobs    []JobResult // in the order of the file; never nil
 	Plan    string      // after a successful dry run, the differences and the steps
 	Summary string      // after an error, what each job is left with; empty if the error says it all
+	Log     string      // after a failure, the lines that explain it, to be printed above the error; may be empty
 }
 
 // deployment is the state of one attempt.
@@ -57,6 +58,9 @@ type deployment struct {
 
 	// isLastWait is set once only hostless instances are left to wait for; see hostless.go.
 	isLastWait bool
+
+	// hasPrintedCause is set once the beginning of a rollback has been reported with its cause.
+	hasPrintedCause bool
 }
 
 // Run makes one attempt at a deployment. Canceling ctx interrupts it. The error carries the exit status

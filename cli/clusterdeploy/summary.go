@@ -1,6 +1,7 @@
 package clusterdeploy
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,6 +31,9 @@ func (d *deployment) result(err error) Result {
 	case err != nil:
 		d.summarize()
 		result.Summary = d.formatSummary(err)
+		if failure, ok := errors.AsType[logError](err); ok {
+			result.Log = failure.log
+		}
 	case d.DryRun:
 		for _, s := range d.steps {
 			s.Diff = s.diff

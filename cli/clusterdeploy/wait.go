@@ -79,6 +79,7 @@ func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*
 			cause = schedutil.FailureCause(wait.Update)
 			if cause != "" {
 				display.Logf("the update of %s is being rolled back: %s", s.Job, text.Printable(cause))
+				d.hasPrintedCause = true
 			}
 		}
 		display.Update(0, s.Job, p)
@@ -113,8 +114,7 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	}
 	f := u.Failures[0]
 	d.warnAboutExits(ctx, s, oldRuns, f.Task) // the failure may say only that the task was never ready
-	failed := failedTask{job: s.Job, id: f.Task, process: f.Process, storedStderr: f.Stderr}
-	return failed.appendLog(ctx, d.client, &s.spec.Task, err)
+	return s.withLog(ctx, d.client, err, schedutil.FailedTask{Job: s.Job, ID: f.Task, Process: f.Process, StoredStderr: f.Stderr})
 }
 
 // judgeUpdate returns the State of a step whose update is over or paused, and an error unless the deployment

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/clusterdeploy"
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
@@ -93,7 +92,7 @@ func runWhy(ctx context.Context, opts *schedutil.QueryOptions) error {
 		report := jobs.Why(why)
 		isUpdateFailure := func(cause v1.Cause) bool { return cause.Code == v1.CauseUpdateFailed }
 		if !opts.JSON && slices.ContainsFunc(why.Details, isUpdateFailure) {
-			report += clusterdeploy.QuoteFailedUpdate(ctx, c, key, instance)
+			report += schedutil.QuoteFailedUpdate(ctx, c, key, instance)
 		}
 		return opts.Print(why, report)
 	})

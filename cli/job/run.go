@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -84,7 +85,15 @@ func (o *runOptions) run(ctx context.Context) error {
 	case result.Summary != "":
 		o.IO.Logf("%s", result.Summary)
 	}
+	o.printLog(result)
 	return err
+}
+
+// printLog prints the log that a failed deployment quotes.
+func (o *runOptions) printLog(result clusterdeploy.Result) {
+	if result.Log != "" {
+		o.IO.Logf("%s", result.Log)
+	}
 }
 
 // runResult is the last line of output with --json.
@@ -98,7 +107,8 @@ type runResult struct {
 func (o *runOptions) printJSON(result clusterdeploy.Result, err error) error {
 	line := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: result.Jobs}
 	if err != nil {
-		line.Error = err.Error()
+		line.Error = strings.TrimSuffix(err.Error()+"\n"+result.Log, "\n")
+		o.printLog(result)
 		o.IO.Logf("dewar: %v", err) // before the result, which must be last even if the streams are merged
 	}
 	if err := o.IO.PrintJSON(line); err != nil {

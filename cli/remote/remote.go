@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -120,9 +119,8 @@ func (o *Options) warnAboutImage(ctx context.Context, t *v1.Task) {
 	if err != nil {
 		return
 	}
-	var file struct{ Jobs [1]task.Job }
-	config, err := c.JobConfig(ctx, t.Job)
-	if err == nil && json.Unmarshal(config, &file) == nil && len(file.Jobs[0].Task.ImageNames()) > 0 {
+	job, err := schedutil.ReadJob(ctx, c, t.Job)
+	if err == nil && len(job.Task.ImageNames()) > 0 {
 		o.IO.Logf(`warning: this command sees the host's files, not those in the image; for those, use "dewar job exec %s/%d"`, t.Job, t.Instance)
 	}
 }

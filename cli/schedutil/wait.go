@@ -3,7 +3,6 @@ package schedutil
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -267,12 +266,11 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 
 // watchPeriod returns the watch of a job, or the default if its configuration cannot be read.
 func watchPeriod(ctx context.Context, c *client.Client, key string) time.Duration {
-	var file struct{ Jobs [1]task.Job }
-	config, err := c.JobConfig(ctx, key)
-	if err != nil || json.Unmarshal(config, &file) != nil || file.Jobs[0].Update == nil {
+	job, err := ReadJob(ctx, c, key)
+	if err != nil || job.Update == nil {
 		return time.Duration(task.DefaultUpdateConfig().Watch)
 	}
-	return time.Duration(file.Jobs[0].Update.Watch)
+	return time.Duration(job.Update.Watch)
 }
 
 // isSuperseded reports whether a status is no longer about the target's revision. created is from the

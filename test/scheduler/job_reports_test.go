@@ -1,6 +1,7 @@
 package scheduler
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -47,9 +48,9 @@ func TestReportsOfJobs(t *testing.T) {
 	}
 
 	// A worker that has failed is quoted first. If only its check has failed, it is still quoted.
-	const quotation = "\"\n  | worker: no queue\n  | web: GET\n"
+	const quotation = "failed:\n  | worker: no queue\n  | web: GET\n"
 	const failingCheck = "check: {shell: 'until test -e served; do sleep 0.1; done; false', " + strictCheck + "}"
-	c.checkContains(submit(1, "run", "shop", "exit 1", ""), quotation)
+	c.checkContains(submit(1, "run", "shop", "echo giving up; exit 1", ""), quotation)
 	c.checkContains(submit(1, "run", "shop", "exec sleep 1000", failingCheck), "| worker: no queue\n")
 
 	c.waitForOutput("worker keeps exiting with status 0", "job", "why", "launcher")
@@ -114,6 +115,63 @@ func TestUpdateAsksObserver(t *testing.T) {
 	c.checkContains(deploy(0, "touch working", exitTwice), warning)
 	if output := deploy(0, "touch working again", exitTwice); strings.Contains(output, warning) {
 		t.Errorf("got\n%swant no warning about a process that exited before", output)
+	}
+	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	f.checkExited(0, groups)
+}
+
+// repeatingService logs its secret and the password in a URL before it exits, unless it works.
+const repeatingService = `
+jobs:
+  - role: www
+    environment: test
+    name: shop
+    service: true
+    update_config: {watch: 1s}
+    task:
+      resources: {cpu: 0.1, ram: 64MB, disk: 64MB}
+      env: {DB: "postgres://shop:plum@db7"}
+      processes:
+        - name: web
+          cmdline: '{{works}} && exec sleep 1000; echo "using $DB"; echo "no such setting: $PASSWORD"; exit 1'
+          secrets: {PASSWORD: password}
+`
+
+func TestFailedUpdateEndsWithRedactedCause(t *testing.T) {
+	needs.AnyUser(t)
+	needs.Time(t)
+	secrets := t.TempDir()
+	file := filepath.Join(t.TempDir(), "job.yaml")
+	err := errors.Join(
+		os.Mkdir(filepath.Join(secrets, "www"), 0o700),
+		os.WriteFile(filepath.Join(secrets, "www/password"), []byte("kettle-4471\n"), 0o600),
+		os.WriteFile(file, []byte(repeatingService), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("DEWAR_SECRETS", secrets)
+	groups := localCgroups(t)
+	f := startLocal(t, "--agents", "1")
+	f.waitFor("the scheduler", func() bool { _, err := f.ListJobs(t.Context(), ""); return err == nil })
+	c := f.newCLIUser()
+	c.dewar(0, "job", "run", file, "--bind", "works=true")
+
+	const cause = "no such setting: xxxxx"
+	output := c.dewar(1, "job", "run", "--atomic", file, "--bind", "works=false")
+	lines := strings.Split(strings.TrimSpace(output), "\n")
+	if !strings.Contains(lines[len(lines)-1], cause) || strings.Count(output, cause) > 2 || strings.Contains(output, "undoing") {
+		t.Errorf("got\n%swant the cause at the end, at most once more, and no undo beside the rollback", output)
+	}
+	for _, report := range []string{output, c.dewar(0, "job", "why", "shop")} {
+		c.checkContains(report, cause, "| web: using postgres://xxxxx@db7\n")
+		if strings.Contains(report, "plum") {
+			t.Errorf("got\n%swant no password", report)
+		}
+	}
+	if stored := c.dewar(0, "update", "status", "--json", "www/test/shop"); strings.Contains(stored, "kettle") {
+		t.Errorf("the scheduler has the secret: %s", stored)
 	}
 	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)

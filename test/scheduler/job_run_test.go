@@ -41,7 +41,7 @@ func TestJobRunPrintsLogOfFailure(t *testing.T) {
 	f.waitFor("the scheduler", func() bool { _, err := f.ListJobs(t.Context(), ""); return err == nil })
 	c := f.newCLIUser()
 	file, _ := writeApplication(t)
-	const broken, log = "echo starting; echo no such table; exit 3", "\n  | p: starting\n  | p: no such table\n"
+	const broken, log = "echo starting; echo no such table; exit 3", "failed:\n  | p: starting\nfor the whole log"
 	run := func(status int, migrate, serve string) string {
 		return c.dewar(status, "job", "run", file, "--bind", "migrate="+migrate, "--bind", "serve="+serve)
 	}
