@@ -47,7 +47,8 @@ are quoted with their counts; they need not be errors. A full volume is always r
 
 For a run that was stopped, the command also quotes the last error before the stop
 signal and, if the run was never healthy, its first error. It omits the shutdown after
-that signal, and shows a JSON log line as its message and its error; --json does neither.
+that signal, and decodes JSON log lines; --json does neither. Quotations hide the
+process's secrets and, except for "tails" in JSON, the credentials in URLs.
 
 Without arguments, explain up to ten failing tasks, worst first. A finished task is
 skipped if a newer task has the same name or is the same instance of a job. If none
@@ -80,11 +81,11 @@ func (o *whyOptions) run(args []string) error {
 
 // explain is why.Explain with the cause of an earlier undo, and with the task's pending undo, which the
 // worker of a deployment cannot read.
-func (o *whyOptions) explain(v *taskdir.View, process string) why.Explanation {
+func (o *whyOptions) explain(v *taskdir.View, process string) *why.Explanation {
 	e := why.Explain(v, process, why.TaskAndHost)
 	e.AppendUndoCause(v, o.finder.Flags())
 	if u := v.ReadPendingUndo(); u != nil {
-		e.Details = append(e.Details, why.Detail{Label: "undo", Text: taskview.DescribePendingUndo(u, time.Now(), o.finder.Flags())})
+		e.AppendDetail("undo", taskview.DescribePendingUndo(u, time.Now(), o.finder.Flags()))
 	}
 	return e
 }
@@ -112,7 +113,7 @@ func (o *whyOptions) explainFailing() error {
 				return err
 			}
 		}
-		if err := o.print(*e); err != nil {
+		if err := o.print(e); err != nil {
 			return err
 		}
 	}
@@ -138,7 +139,7 @@ func (o *whyOptions) explainTasks(statuses []taskview.Status) (explanations []*w
 		}
 		e := new(why.Explanation)
 		explanations = append(explanations, e)
-		wg.Go(func() { *e = o.explain(v, why.AllProcesses) })
+		wg.Go(func() { *e = *o.explain(v, why.AllProcesses) })
 	}
 	return explanations, nil
 }
@@ -168,10 +169,10 @@ func needsAttention(s taskview.Status) bool {
 	return err == nil && why.ExhaustsResource(v)
 }
 
-func (o *whyOptions) print(out why.Explanation) error {
+func (o *whyOptions) print(out *why.Explanation) error {
 	out.AppendLogsFlags(o.finder.Flags())
 	if o.json {
-		return o.io.PrintJSON(out)
+		return o.io.PrintJSON(out.Report())
 	}
 	return o.io.Printf("%s", out)
 }

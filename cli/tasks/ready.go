@@ -100,7 +100,7 @@ func ReadinessExitCode(v *taskdir.View) int {
 }
 
 // PrintExplanation prints the output of "dewar why" to stderr, and returns it.
-func PrintExplanation(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) why.Explanation {
+func PrintExplanation(streams *cmdutil.IOStreams, finder *Finder, v *taskdir.View) *why.Explanation {
 	explanation := why.Explain(v, why.AllProcesses, why.TaskAndHost)
 	explanation.AppendLogsFlags(finder.Flags())
 	_ = streams.Redirect(streams.ErrOut, streams.ErrOut).Printf("%s", explanation) // the status matters more

@@ -42,6 +42,6 @@ func TestUIShowsCauseOfUndo(t *testing.T) {
 		t.Fatalf("the release was accepted:\n%s", output)
 	}
 	for _, page := range []string{"/", "/tasks/shop"} {
-		h.waitForPage(page, "KILLED", "the deployment was undone: web exited with status 7")
+		h.waitForPage(page, "KILLED", "the deployment failed: web exited with status 7")
 	}
 }

@@ -1,6 +1,7 @@
 package taskview
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,27 +32,7 @@ func Cause(v *taskdir.View) string {
 			return DescribeRun(v, p.Name, run)
 		}
 	}
-	return s.Reason + FinalFailureSuffix(s)
-}
-
-// UndoMarker precedes the cause in the reason of a task that its deployment has stopped. It is stored, so
-// it may not be reworded. Releases before 0.11 stored no cause.
-const UndoMarker = ", so the deployment was undone: "
-
-// HasUndoCause reports whether the task's reason says why its deployment was undone.
-func (s Status) HasUndoCause() bool { return strings.Contains(s.Reason, UndoMarker) }
-
-// undoNoteFormat is the note of a task that an undo has started again. It is stored, so it may not be
-// reworded.
-const undoNoteFormat = "the deployment of task %s failed, and was undone"
-
-// UndoNote returns the note for the task that is started again after the deployment of a task has failed.
-func UndoNote(failedID string) string { return fmt.Sprintf(undoNoteFormat, failedID) }
-
-// ParseUndoNote returns the task ID in an UndoNote.
-func ParseUndoNote(note string) (failedID string, ok bool) {
-	_, err := fmt.Sscanf(note, undoNoteFormat, &failedID)
-	return failedID, err == nil
+	return rewordUndo(s.Reason) + FinalFailureSuffix(s)
 }
 
 // WithLastOutput appends the output of the task's most recent failure to a cause that describes that run.
@@ -145,9 +126,29 @@ func findUnhealthy(checks []machine.CheckState, name string) *machine.CheckState
 	return nil
 }
 
+// CheckReport describes a check that is not passing. The zero value stands for any other check.
+type CheckReport struct {
+	ID    machine.CheckID
+	State string // such as "is unhealthy"
+	Error string // of its last probe that has one
+}
+
+// String returns the whole description, or "" for the zero value.
+func (r CheckReport) String() string {
+	if r.State == "" {
+		return ""
+	}
+	return withReason("check "+r.ID.String()+" "+r.State, r.Error)
+}
+
 // DescribeCheck describes a check that is not passing, with its last error. It returns "" for
 // any other check.
 func DescribeCheck(id machine.CheckID, c *machine.CheckState) string {
+	return ReportCheck(id, c).String()
+}
+
+// ReportCheck returns the parts of DescribeCheck.
+func ReportCheck(id machine.CheckID, c *machine.CheckState) CheckReport {
 	var state string
 	switch j, n := c.Judged, len(c.Results); {
 	case j.Verdict == judge.Unhealthy:
@@ -161,9 +162,9 @@ func DescribeCheck(id machine.CheckID, c *machine.CheckState) string {
 	case j.Inconclusive > 0:
 		state = "is inconclusive (" + text.Count(j.Inconclusive, "consecutive probe") + ")"
 	default:
-		return ""
+		return CheckReport{}
 	}
-	return withReason("check "+id.String()+" "+state, lastProbeError(c))
+	return CheckReport{ID: id, State: state, Error: lastProbeError(c)}
 }
 
 // lastProbeError returns the reason given by the most recent probe that ran and has one.
@@ -221,7 +222,7 @@ func DescribeRun(v *taskdir.View, process string, r *machine.Run) string {
 
 // describeHealthStop is DescribeRun for a run that a check has stopped.
 func describeHealthStop(v *taskdir.View, process string, r *machine.Run) string {
-	recovered := slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return p.Name == process && hasRecovered(&p, r) })
+	recovered := hasRecoveredIn(v, process, r)
 	description := describeUnhealthyRun(r, recovered) + "; " + process + " was stopped"
 	if r.Started != (machine.Instant{}) {
 		description += " after running for " + format.Duration(RunDuration(r, r.Ended))
@@ -242,25 +243,42 @@ func hasRecovered(p *machine.ProcessState, stopped *machine.Run) bool {
 	})
 }
 
+func hasRecoveredIn(v *taskdir.View, process string, stopped *machine.Run) bool {
+	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return p.Name == process && hasRecovered(&p, stopped) })
+}
+
 // describeUnhealthyRun describes the check for which a run was stopped, in the past tense if the process
 // has recovered. Only the last two runs retain their probe results; for older ones it returns the stored
 // reason.
 func describeUnhealthyRun(r *machine.Run, recovered bool) string {
+	return cmp.Or(reportUnhealthyRun(r, recovered).String(), health.Reword(r.Reason))
+}
+
+// ReportStoppingCheck returns the check with which DescribeRun begins for a run that a check has stopped. For
+// any other run, and for one that no longer has its probe results, it returns the zero value.
+func ReportStoppingCheck(v *taskdir.View, process string, r *machine.Run) CheckReport {
+	if r.State != machine.RunFailed || r.Reason == "" || r.StoppedFor() != machine.CauseHealth {
+		return CheckReport{}
+	}
+	return reportUnhealthyRun(r, hasRecoveredIn(v, process, r))
+}
+
+func reportUnhealthyRun(r *machine.Run, recovered bool) CheckReport {
 	var c *machine.CheckState
 	if r.Unhealthy != nil {
 		c = findUnhealthy(r.Checks, r.Unhealthy.Check)
 	}
 	switch {
 	case c == nil:
-		return health.Reword(r.Reason)
+		return CheckReport{}
 	case recovered:
-		return describeRecoveredCheck(r.Unhealthy.CheckID, c)
+		return reportRecoveredCheck(r.Unhealthy.CheckID, c)
 	}
-	return DescribeCheck(r.Unhealthy.CheckID, c)
+	return ReportCheck(r.Unhealthy.CheckID, c)
 }
 
-func describeRecoveredCheck(id machine.CheckID, c *machine.CheckState) string {
-	return withReason("check "+id.String()+" was unhealthy", lastProbeError(c))
+func reportRecoveredCheck(id machine.CheckID, c *machine.CheckState) CheckReport {
+	return CheckReport{ID: id, State: "was unhealthy", Error: lastProbeError(c)}
 }
 
 // BlamesCheck reports whether a cause begins with the description of a check that is not passing, even if its
@@ -270,7 +288,7 @@ func BlamesCheck(cause string, id machine.CheckID, c *machine.CheckState) bool {
 	if description == "" {
 		return false
 	}
-	return strings.HasPrefix(cause, description) || strings.HasPrefix(cause, describeRecoveredCheck(id, c))
+	return strings.HasPrefix(cause, description) || strings.HasPrefix(cause, reportRecoveredCheck(id, c).String())
 }
 
 // Definition returns the definition of a process, or the zero value if it is unknown.

@@ -75,8 +75,12 @@ func describeFinishedRelease(v *taskdir.View, s Status, now time.Time) string {
 	if s.State != machine.Killed || v.State.Kill == nil {
 		return s.Note(now)
 	}
-	if _, cause, found := strings.Cut(s.Cause, UndoMarker); found {
-		return "undone: " + cause
+	if cause, ok := ParseUndoReason(s.Reason); ok {
+		label := "undone: "
+		if !cause.HadPrevious {
+			label = "failed: "
+		}
+		return label + cause.String() + FinalFailureSuffix(&v.State)
 	}
 	description := s.Cause
 	if reason := v.State.Kill.Reason; reason != "" {

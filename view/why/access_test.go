@@ -80,8 +80,8 @@ func TestQuotingRequiresAccessToLog(t *testing.T) {
 
 // Scripts may take an entry of "tails" to mean that the run has failed.
 func TestTailsOmitLiveRuns(t *testing.T) {
-	if got := Explain(unhealthyTask(t), AllProcesses, TaskOnly); len(got.Tails) != 0 || !strings.Contains(got.String(), "private error of web") {
-		t.Errorf("got tails %v and\n%s", got.Tails, got)
+	if got := Explain(unhealthyTask(t), AllProcesses, TaskOnly); len(got.Report().Tails) != 0 || !strings.Contains(got.String(), "private error of web") {
+		t.Errorf("got tails %v and\n%s", got.Report().Tails, got)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestHungMountIsNotAccessed(t *testing.T) {
 	for _, line := range []string{"TLS handshake failed", "cat: link/a.conf: No such file", hung.Dir + "/a/b: No space left on device"} {
 		v := failedTask(t, "serve link/a.conf "+hung.Dir+"/b.conf", line)
 		must(t, os.Symlink(hung.Dir, v.Dir.Sandbox()+"/link"))
-		done := make(chan Explanation, 1)
+		done := make(chan *Explanation, 1)
 		go func() { done <- Explain(v, AllProcesses, TaskAndHost) }()
 		wait.Until(t, "the explanation of "+line, func() bool { return len(done) > 0 })
 	}

@@ -49,7 +49,7 @@ func TestMissingFileExplainsOnlyAnExit(t *testing.T) {
 		v.Launch.SourceDir = t.TempDir()
 		must(t, os.WriteFile(v.Launch.SourceDir+"/a.conf", nil, 0o600))
 		got := Explain(v, AllProcesses, TaskAndHost)
-		if strings.Contains(got.String(), "hint:") != c.want || len(got.Tails) != 1 {
+		if strings.Contains(got.String(), "hint:") != c.want || len(got.Report().Tails) != 1 {
 			t.Errorf("want a hint: %v, and one tail; got %+v", c.want, got)
 		}
 	}
@@ -61,7 +61,7 @@ func TestOOMVictimComesFirst(t *testing.T) {
 	}
 	v := writeTask(t, "processes: [{name: web, cmdline: x, restart: always}, {name: db, cmdline: x, restart: always}]", task.Launch{},
 		slices.Concat(run("web", killed(machine.OOM{Victim: "db"})), run("db", killed(machine.OOM{Kills: 1}))))
-	if got := Explain(v, AllProcesses, TaskOnly); !strings.HasPrefix(got.Causes[0], "db ran out of memory") {
+	if got := Explain(v, AllProcesses, TaskOnly); !strings.HasPrefix(got.Report().Causes[0], "db ran out of memory") {
 		t.Errorf("got\n%s", got)
 	}
 }

@@ -19,11 +19,11 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 	unhealthy := false
 	for i := range checks {
 		c := &checks[i]
-		description := taskview.DescribeCheck(machine.CheckID{Process: process, Check: c.Name}, c)
-		if description == "" {
+		report := taskview.ReportCheck(machine.CheckID{Process: process, Check: c.Name}, c)
+		if report == (taskview.CheckReport{}) {
 			continue
 		}
-		x.addCheckCause(machine.CheckID{Process: process, Check: c.Name}, description)
+		x.addCauseFact(fact{text: report.String(), check: report})
 		if isStarved(c) {
 			unhealthy = true
 			x.slowProbe = true
@@ -32,7 +32,7 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 			unhealthy = true
 			x.slowProbe = x.slowProbe || hasSlowProbe(c)
 			x.add("rule", strings.TrimSuffix("became unhealthy "+x.since(c.Since)+" ago: "+c.Why, ": "))
-			x.explainProbe(machine.CheckID{Process: process, Check: c.Name})
+			x.explainProbe(report.ID)
 		}
 	}
 	if unhealthy && process == "" {
@@ -40,20 +40,6 @@ func (x *explainer) explainChecks(process string, checks []machine.CheckState) {
 	}
 	if unhealthy {
 		x.explainCheckedProcess(process)
-	}
-}
-
-// addCheckCause is addCause for the description of a check. If that check has stopped an earlier run, the
-// cause may have its state or its error already.
-func (x *explainer) addCheckCause(id machine.CheckID, description string) {
-	start := len(x.Details)
-	isBlamed := strings.HasPrefix(x.Cause, "check "+id.String()+" ")
-	x.addCause(description)
-	switch state, reason, _ := strings.Cut(description, ": "); {
-	case strings.HasPrefix(x.Cause, description+"; "):
-		x.hideFrom(start)
-	case isBlamed && strings.Contains(x.Cause, ": "+reason+"; "):
-		x.rewordAt(start, state)
 	}
 }
 
@@ -67,8 +53,8 @@ func (x *explainer) explainProbe(id machine.CheckID) {
 			continue
 		}
 		path, _, _ := strings.Cut(c.HTTP.Endpoint, "?")
-		if d := (Detail{Label: "probe", Text: cmp.Or(c.HTTP.Method, "GET") + " " + path}); !slices.Contains(x.Details, d) {
-			x.addDetail(d.Label, d.Text)
+		if request := cmp.Or(c.HTTP.Method, "GET") + " " + path; !x.hasDetail(request) {
+			x.addDetail("probe", request)
 		}
 	}
 }

@@ -1,164 +1,75 @@
 package why
 
 import (
-	"slices"
+	"cmp"
+	"fmt"
 	"strings"
-	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
-// Scripts read the Details of an explanation, so those keep every entry and quote logs as they are. People
-// get a shorter form: it decodes JSON log lines, omits what a run has logged after its stop signal, and
-// states each thing once.
-
-// DisplayDetails returns the Details in the form for people.
-func (e Explanation) DisplayDetails() (details []Detail) {
-	for _, d := range slices.Concat(e.Details, e.displayOnly) {
-		if d.isRedundant {
+// DisplayDetails returns the facts in the form for people, which is shorter than a Report: it decodes JSON log
+// lines, omits what a run has logged after its stop signal, and states each thing once.
+func (e *Explanation) DisplayDetails() (details []Detail) {
+	for _, f := range e.facts {
+		if f.audience == forScripts || e.isInCause(f) {
 			continue
 		}
-		if d.displayText != "" {
-			d.Text = d.displayText
+		if e.hasErrorInCause(f) {
+			f.shortText = taskview.CheckReport{ID: f.check.ID, State: f.check.State}.String()
 		}
-		details = append(details, d)
-	}
-	if _, finding, isUndone := strings.Cut(e.Cause, taskview.UndoMarker); isUndone {
-		return withoutFinding(details, finding)
+		details = append(details, Detail{Label: f.label, Text: cmp.Or(f.shortText, f.text)})
 	}
 	return details
 }
 
-// withoutFinding omits the details that the reason of an undone deployment repeats: the first failure of a
-// process, and its output if that is only the quoted line.
-func withoutFinding(details []Detail, finding string) []Detail {
-	failure, output, _ := strings.Cut(finding, health.OutputLabel)
-	isFurtherCause := func(d Detail) bool { return d.Label == labelAlso }
-	i := slices.IndexFunc(details, isFurtherCause)
-	if i < 0 || details[i].Text != failure {
-		return details
+// isInCause reports whether the cause states all of a fact. That of a run which a check has stopped includes
+// the check's state. That of an undone deployment includes a failure and a line of its output.
+func (e *Explanation) isInCause(f fact) bool {
+	switch {
+	case f.run == nil:
+		return e.hasErrorInCause(f) && f.check == e.causeFact.check
+	case isOutput(f.label):
+		return f.line != "" && `"`+f.line+`"` == e.undoCause.Output
 	}
-	details = slices.Delete(details, i, i+1)
-	return slices.DeleteFunc(details, func(d Detail) bool {
-		line, _, _ := strings.Cut(d.Text, "  [") // without its notes
-		return d.isOutput() && !strings.Contains(d.Text, "\n") && `"`+line+`"` == output
-	})
+	return f.text == e.undoCause.Failure
 }
 
-// Excerpt is the output of a run on one stream, for people.
-type Excerpt struct {
-	task.RunID
-	Stream taskdir.Stream
-
-	// Lines may contain control characters. One that is not in a log file has no Inode.
-	Lines []taskdir.Line
-
-	// EndsAtStop is set if the lines after the run's stop signal are omitted.
-	EndsAtStop bool
+// hasErrorInCause reports whether a fact describes a check that has stopped the run in the cause, with the
+// same error.
+func (e *Explanation) hasErrorInCause(f fact) bool {
+	blamed := e.causeFact.check
+	describesCheck := f.run == nil && f.check.State != ""
+	return describesCheck && e.causeFact.run != nil && f.check.ID == blamed.ID && f.check.Error == blamed.Error
 }
 
-// quotedLine is a line of output that may stand for several with the same message.
-type quotedLine struct {
-	taskdir.Line
-	repeated bool
-	key      string
-	omitsAge bool // the next line was written at about the same time
-}
+// String formats the explanation for a terminal.
+func (e *Explanation) String() string { return e.format(e.DisplayDetails()) }
 
-// foldRepeats is logscan.FoldRepeats for the lines of a log.
-func foldRepeats(lines []taskdir.Line, keyOf func(string) string) (quoted []quotedLine) {
-	texts := textsOf(lines)
-	for _, f := range logscan.FoldRepeats(texts, keyOf) {
-		quoted = append(quoted, quotedLine{Line: lines[f.Index], repeated: f.Repeated, key: keyOf(texts[f.Index])})
-	}
-	return quoted
-}
-
-// beforeStop returns the lines that the run has written before its stop signal.
-func (o *output) beforeStop(lines []taskdir.Line) []taskdir.Line {
-	stop := o.run.Stop
-	isAfterStop := func(l taskdir.Line) bool { return stop != nil && !l.Undated && l.At.After(time.Unix(0, stop.At.Wall)) }
-	if i := slices.IndexFunc(lines, isAfterStop); i >= 0 {
-		return lines[:i]
-	}
-	return lines
-}
-
-// withoutShutdown is like beforeStop, but returns all lines if none precedes the signal. A program may
-// flush its buffered output only when it exits.
-func (o *output) withoutShutdown(lines []taskdir.Line) []taskdir.Line {
-	if before := withoutTrailingBlanks(o.beforeStop(lines)); len(before) > 0 {
-		return before
-	}
-	return lines
-}
-
-// displayLines returns up to about n lines of a stream in the form for people.
-func (o *output) displayLines(lines []taskdir.Line, n int) []quotedLine {
-	quoted := foldRepeats(excerptOf(o.withoutShutdown(lines), n), logscan.DecodedKey)
-	for i, l := range quoted {
-		plain := text.StripEscapes(l.Text)
-		if decoded := logscan.Decode(plain); decoded != plain { // other lines keep their colors
-			quoted[i].Text = decoded
+func (e *Explanation) format(details []Detail) string {
+	var b strings.Builder
+	heading := strings.TrimSpace(e.ID + " " + string(e.State))
+	b.WriteString(text.Printable(heading+": "+e.Cause) + "\n")
+	var rows format.Table
+	for _, d := range details {
+		lines := []string{d.Text}
+		if isOutput(d.Label) {
+			lines = strings.Split(d.Text, "\n")
 		}
-		quoted[i].omitsAge = i+1 < len(quoted) && quoted[i+1].At.Sub(l.At) <= logscan.FinalOutputWindow
-	}
-	return quoted
-}
-
-// formatLines returns the text of a Detail that quotes lines.
-func (o *output) formatLines(lines []quotedLine) string {
-	var texts []string
-	for _, l := range lines {
-		quoted := printableLine(l.Text)
-		if l.repeated {
-			quoted += "  [repeated]"
+		label := d.Label + ":"
+		for _, line := range lines {
+			rows = append(rows, []string{label, line})
+			label = ""
 		}
-		if !l.omitsAge {
-			quoted += o.formatAge(l.Line)
-		}
-		texts = append(texts, quoted)
 	}
-	return strings.Join(texts, "\n")
-}
-
-// displayedLine identifies a message that the form for people quotes.
-type displayedLine struct {
-	process string
-	key     string // see logscan.DecodedKey
-}
-
-// markDisplayed records that a message is quoted, and reports whether it already was.
-func (x *explainer) markDisplayed(process, key string) (isRepeat bool) {
-	isRepeat = x.displayed[displayedLine{process, key}]
-	x.displayed[displayedLine{process, key}] = true
-	return isRepeat
-}
-
-// withoutKnownStart omits the leading lines that are quoted already, such as the banner that each run prints.
-// It keeps the last line.
-func (x *explainer) withoutKnownStart(process string, lines []quotedLine) []quotedLine {
-	for len(lines) > 1 && x.displayed[displayedLine{process, lines[0].key}] {
-		lines = lines[1:]
+	width := 0
+	for _, row := range rows {
+		width = max(width, len(row[0]))
 	}
-	return lines
-}
-
-// hideFrom omits Details[start:] from the form for people.
-func (x *explainer) hideFrom(start int) {
-	for i := start; i < len(x.Details); i++ {
-		x.Details[i].isRedundant = true
+	for _, row := range rows {
+		b.WriteString(strings.TrimRight(fmt.Sprintf("  %-*s %s", width, row[0], text.Printable(row[1])), " ") + "\n")
 	}
-}
-
-// rewordAt sets the text for people of Details[i], unless maxDetails has kept that from being added.
-func (x *explainer) rewordAt(i int, displayText string) {
-	if i < len(x.Details) {
-		x.Details[i].displayText = displayText
-	}
+	return b.String()
 }

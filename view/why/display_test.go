@@ -97,14 +97,14 @@ func TestUndoneTaskStatesFailureOnce(t *testing.T) {
 	v.State.State = machine.Killed
 	v.State.Result = machine.Killed
 	for quoted, wantsStderr := range map[string]bool{line: false, "another line": true} {
-		v.State.Reason = "did not become ready" + taskview.UndoMarker + failure + `; last output: "` + quoted + `"`
+		v.State.Reason = taskview.UndoReason("did not become ready", failure+`; last output: "`+quoted+`"`, true)
 		e := Explain(v, AllProcesses, TaskOnly)
 		report := e.String()
 		if strings.Count(report, failure) != 1 || strings.Count(report, line) != 1 || strings.Contains(report, "stderr:") != wantsStderr {
 			t.Errorf("want the failure and the error once each:\n%s", report)
 		}
-		if !slices.Contains(e.Causes, failure) {
-			t.Errorf("got the causes %q, want the failure among them", e.Causes)
+		if !slices.Contains(e.Report().Causes, failure) {
+			t.Errorf("got the causes %q, want the failure among them", e.Report().Causes)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestJobWhyRecognizesReport(t *testing.T) {
 func TestJSONOfExplanationStaysRaw(t *testing.T) {
 	e := Explain(caddyTask(t), AllProcesses, TaskOnly)
 	var labels []string
-	for _, d := range e.Details {
+	for _, d := range e.Report().Details {
 		labels = append(labels, d.Label)
 		if d.Label == "stderr" && !strings.Contains(d.Text, `"msg":"shutdown complete"`) {
 			t.Errorf("got stderr: %s, want the last lines as they are", d.Text)
@@ -135,8 +135,8 @@ func TestJSONOfExplanationStaysRaw(t *testing.T) {
 	if !slices.Equal(labels, want) {
 		t.Errorf("got the labels %q, want %q", labels, want)
 	}
-	if len(e.Tails) != 2 || e.Tails[0].Lines[0]+"\n" != caddyError {
-		t.Errorf("got the tails %+v, want both runs as they are", e.Tails)
+	if len(e.Report().Tails) != 2 || e.Report().Tails[0].Lines[0]+"\n" != caddyError {
+		t.Errorf("got the tails %+v, want both runs as they are", e.Report().Tails)
 	}
 }
 
@@ -149,7 +149,7 @@ func TestUndoneTaskQuotesUnhealthyProcess(t *testing.T) {
 		v := unhealthyTask(t)
 		v.State.State = machine.Killed
 		v.State.Result = machine.Killed
-		v.State.Reason = "did not become ready" + taskview.UndoMarker + "a timeout"
+		v.State.Reason = taskview.UndoReason("did not become ready", "a timeout", true)
 		v.State.Processes[0].Checks[0].Judged.Verdict = verdict
 		for i := range v.State.Processes {
 			run := v.State.Processes[i].Last()
@@ -161,8 +161,8 @@ func TestUndoneTaskQuotesUnhealthyProcess(t *testing.T) {
 		if _, got, _ := strings.Cut(e.String(), "\n"); got != want {
 			t.Errorf("%s: got\n%swant\n%s", verdict, got, want)
 		}
-		if len(e.Details) != 0 || len(e.Causes) != 1 {
-			t.Errorf("%s: got the details %+v and the causes %q, want only the reason", verdict, e.Details, e.Causes)
+		if len(e.Report().Details) != 0 || len(e.Report().Causes) != 1 {
+			t.Errorf("%s: got the details %+v and the causes %q, want only the reason", verdict, e.Report().Details, e.Report().Causes)
 		}
 	}
 }
@@ -184,7 +184,7 @@ func TestFirstFailureOmitsRepeatedBanner(t *testing.T) {
 			t.Errorf("got %q %d times, want it once:\n%s", line, n, report)
 		}
 	}
-	if raw := e.format(e.Details); strings.Count(raw, "Traefik version") != 2 {
+	if raw := e.format(e.Report().Details); strings.Count(raw, "Traefik version") != 2 {
 		t.Errorf("want the banner of both runs in the details:\n%s", raw)
 	}
 }

@@ -7,10 +7,12 @@
 //	  blocked: web was waiting for migrate
 //	  logs:    dewar logs shop migrate
 //
-// The text is built from the facts in a taskdir.View. Sentences stored in the journal are shown
-// as they are, and are never parsed. Logs are quoted. A common error in them only selects what to
+// The text is built from the facts in a taskdir.View. Each fact carries the check, run and line that it is
+// about, so the package never parses a sentence that it has written. Package taskview parses those that a
+// deployment has stored. Logs are quoted. A common error in them only selects what to
 // measure: the package inspects the host's sockets and file systems, the task's
 // resource usage and locks, and the tasks that it connects to. It opens no connections.
 //
-// The JSON of an explanation quotes logs as they are. display.go derives the shorter form for people.
+// One list of facts has two renderers: Explanation.Report for scripts, and the shorter form for people in
+// display.go. Neither quotes the value of a secret, and only Report.Tails keeps the credentials in URLs.
 package why

@@ -24,7 +24,7 @@ type failure struct {
 
 // explainSurroundings looks outside a process for the cause of a failure that has no hint.
 func (x *explainer) explainSurroundings(o *output) {
-	f := &failure{process: o.id.Process, end: o.end, errors: x.format(x.Details)}
+	f := &failure{process: o.id.Process, end: o.end, errors: x.format(x.Report().Details)}
 	var log []string
 	for _, lines := range o.streams {
 		for _, l := range lines {

@@ -49,7 +49,7 @@ func TestExplainCPU(t *testing.T) {
 	} {
 		var x explainer
 		x.explainCPU(c.before, c.after)
-		if got := strings.Join(x.Causes, "; "); got != c.want {
+		if got := strings.Join(x.Report().Causes, "; "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}

@@ -40,7 +40,7 @@ func TestOpenPortsFromEvidence(t *testing.T) {
 		evidence := filepath.Join(string(v.Dir), task.RunID{Process: "web"}.EvidenceDir("health"))
 		must(t, os.MkdirAll(evidence, 0o700), os.WriteFile(evidence+"/sockets.txt", []byte(c.sockets), 0o600))
 		got := ""
-		for _, d := range ExplainWithAccess(v, AllProcesses, false, func(fs.FileInfo) bool { return !c.denied }).Details {
+		for _, d := range ExplainWithAccess(v, AllProcesses, false, func(fs.FileInfo) bool { return !c.denied }).Report().Details {
 			if d.Label == "port" {
 				got += d.Text
 			}

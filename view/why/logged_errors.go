@@ -1,24 +1,46 @@
 package why
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// addLoggedErrors adds the errors of a run that has not exited by itself, and whose last lines are
-// therefore no explanation: the first one if it has never been healthy, and the last one before its
-// stop signal. It omits the lines that addOutput shows.
+// addLoggedErrors adds the errors of a run that its last lines do not show.
 func (x *explainer) addLoggedErrors(o output) {
-	if o.run.Stop == nil && o.run.Kill == "" && !o.run.Live() {
-		return
+	hasExitedByItself := o.run.Stop == nil && o.run.Kill == "" && !o.run.Live()
+	for _, lines := range o.streams {
+		quoted := make(map[string]bool)
+		for _, l := range lastLines(lines, maxShownLines) {
+			quoted[logscan.MessageKey(l.Text)] = true
+		}
+		if hasExitedByItself {
+			x.addFinalError(o, lines, quoted)
+		} else {
+			x.addErrorsBeforeStop(o, lines, quoted)
+		}
 	}
+}
+
+// addFinalError adds the error in one stream that the one-line cause quotes.
+func (x *explainer) addFinalError(o output, lines []taskdir.Line, quoted map[string]bool) {
+	e, ok := logscan.FindFinalError(textsOf(lines), func(i int) bool { return o.isFinal(lines[i]) })
+	if ok {
+		x.quoteError("error", o, []taskdir.Line{lines[e.First], lines[e.Last]}, quoted)
+	}
+}
+
+// addErrorsBeforeStop adds errors in one stream of a run whose last lines do not explain it: the first one if
+// it has never been healthy, and the last one before its stop signal.
+func (x *explainer) addErrorsBeforeStop(o output, lines []taskdir.Line, quoted map[string]bool) {
 	findErrors := func(lines []taskdir.Line) (found [][]taskdir.Line) {
-		lines = o.beforeStop(lines)
+		if i := slices.IndexFunc(lines, o.isAfterStop); i >= 0 {
+			lines = lines[:i]
+		}
 		for _, indexes := range logscan.FindErrors(textsOf(lines)) {
 			var block []taskdir.Line
 			for _, i := range indexes {
@@ -28,20 +50,14 @@ func (x *explainer) addLoggedErrors(o output) {
 		}
 		return found
 	}
-	for _, lines := range o.streams {
-		quoted := make(map[string]bool)
-		for _, l := range lastLines(lines, maxShownLines) {
-			quoted[logscan.MessageKey(l.Text)] = true
+	recent := findErrors(lines)
+	if o.run.Healthy == (machine.Instant{}) {
+		if all := append(findErrors(redactLines(x.readLogStart(o.id, lines[0].Stream))), recent...); len(all) > 0 {
+			x.quoteError("first error", o, all[0], quoted)
 		}
-		recent := findErrors(lines)
-		if o.run.Healthy == (machine.Instant{}) {
-			if all := append(findErrors(x.readLogStart(o.id, lines[0].Stream)), recent...); len(all) > 0 {
-				x.quoteError("first error", o, all[0], quoted)
-			}
-		}
-		if len(recent) > 0 && !o.run.Live() {
-			x.quoteError("last error", o, recent[len(recent)-1], quoted)
-		}
+	}
+	if len(recent) > 0 && !o.run.Live() {
+		x.quoteError("last error", o, recent[len(recent)-1], quoted)
 	}
 }
 
@@ -55,34 +71,14 @@ func (x *explainer) quoteError(label string, o output, lines []taskdir.Line, quo
 		quoted[logscan.MessageKey(line)] = true
 		x.shown[lineKind(l.Text)] = true
 		plain := strings.TrimSpace(text.StripEscapes(l.Text))
-		displayText := printableLine(logscan.Decode(plain))
+		f := fact{label: label, text: line + o.formatAge(l), shortText: logscan.Quote(plain), process: o.id.Process, run: o.run}
 		if i == len(lines)-1 { // they were written together
-			displayText += o.formatAge(l)
+			f.shortText += o.formatAge(l)
 		}
-		x.appendDetail(Detail{
-			Label:       label,
-			Text:        line + o.formatAge(l),
-			displayText: displayText,
-			isRedundant: x.markDisplayed(o.id.Process, logscan.DecodedKey(plain)),
-		})
+		isRepeat := x.markDisplayed(o.id.Process, logscan.DecodedKey(plain))
+		if isRepeat {
+			f.audience = forScripts
+		}
+		x.appendFact(f)
 	}
-}
-
-// readLogStart returns the first lines of the oldest file of a log. An unreadable log counts as empty.
-func (x *explainer) readLogStart(id task.RunID, stream taskdir.Stream) []taskdir.Line {
-	const maxFiles = 100 // the task can modify its logs meanwhile
-	f, err := taskdir.OpenLogFile(x.view.Dir, id, stream, 0)
-	for n := 0; err == nil && f.Older != 0 && n < maxFiles; n++ {
-		f.Close()
-		f, err = taskdir.OpenLogFile(x.view.Dir, id, stream, f.Older)
-	}
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	if info, err := f.Stat(); err != nil || !x.mayRead(info) {
-		return nil
-	}
-	lines, _ := f.Around(0, 0, maxReadLines-1)
-	return lines
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// A server that stays up is explained by its errors, however much it logs afterward.
+// A server is explained by its errors, however much it logs afterward.
 func TestLoggedErrors(t *testing.T) {
 	chatter := func(n int) string { return strings.Repeat("INFO served 0 errors\n", n) }
 	log := chatter(3) + "SEVERE the application did not start\njava.sql.SQLException: wrong password\n\tat Pool.open(Pool.java:1)\n" +
@@ -22,15 +22,15 @@ func TestLoggedErrors(t *testing.T) {
 	}{
 		"never healthy": {machine.Run{State: machine.RunFailed, Kill: machine.CauseHealth}, first + " " + last},
 		"once healthy":  {machine.Run{State: machine.RunFailed, Kill: machine.CauseHealth, Healthy: machine.Instant{Wall: 1}}, last},
-		"exited":        {machine.Run{State: machine.RunFailed}, ""},
+		"exited":        {machine.Run{State: machine.RunFailed}, "error: [ERROR] no connection"},
 	} {
 		v := unhealthyTask(t)
 		must(t, os.WriteFile(v.Dir.Logs(task.RunID{Process: "web"})+"/stderr", []byte(log), 0o600))
 		x := explainAlone(v, "db", false, func(os.FileInfo) bool { return true })
-		x.Details = nil
+		x.facts = nil
 		x.addLoggedErrors(x.readOutput("web", &c.run))
 		var got []string
-		for _, d := range x.Details {
+		for _, d := range x.Report().Details {
 			got = append(got, d.Label+": "+d.Text)
 		}
 		if strings.Join(got, " ") != c.want {

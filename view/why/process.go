@@ -46,7 +46,7 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 		x.addCause(waiting)
 		x.explainEarlierRun(p, exited)
 	case exited != nil:
-		x.addCause(taskview.DescribeRun(x.view, p.Name, exited))
+		x.addRunCause(p.Name, exited)
 		if exited.State == machine.RunFailed {
 			x.explainOutput(p.Name, exited)
 			x.add("rule", x.describeRetryRule(p))
@@ -61,7 +61,7 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 		x.explainSnoozes(p.Name)
 	}
 	for _, d := range x.view.UnmetDependencies(p.Name) {
-		if len(x.Details) < maxDetails {
+		if len(x.facts) < maxDetails {
 			x.explainProcess(x.process(d.Process))
 		}
 	}
@@ -71,7 +71,7 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 // fail.
 func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fatal bool) {
 	x.explained[p.Name] = true
-	x.addCause(taskview.DescribeRun(x.view, p.Name, run))
+	x.addRunCause(p.Name, run)
 	if run.State == machine.RunSuccess {
 		x.add("hint", backgroundHint(p.Name))
 	}
@@ -101,7 +101,7 @@ func (x *explainer) explainOutput(process string, run *machine.Run) bool {
 			x.add("hint", hint)
 		} else if x.undiagnosed == nil && run.OOM == nil {
 			x.undiagnosed = &o
-			x.hintIndex = len(x.Details)
+			x.hintIndex = len(x.facts)
 		}
 	}
 	x.addOutput(o)
@@ -116,12 +116,19 @@ func (x *explainer) explainOrigin(p *machine.ProcessState, latest *machine.Run) 
 	if first == nil || failureKind(first, first.ErrorMessage()) == failureKind(latest, latest.ErrorMessage()) {
 		return
 	}
-	start := len(x.Details)
-	description := taskview.DescribeRun(x.view, p.Name, first)
-	x.addf("first", "the failures began %s ago, when %s (run %d)", x.since(first.Ended), description, first.Run)
-	if check, _, _ := strings.Cut(description, "; "); first.Unhealthy != nil && strings.HasPrefix(x.Cause, check+"; ") {
-		x.rewordAt(start, fmt.Sprintf("the failures began %s ago, with other output (run %d)", x.since(first.Ended), first.Run))
+	start := len(x.facts)
+	began := "the failures began " + x.since(first.Ended) + " ago"
+	origin := fact{
+		label:   "first",
+		text:    fmt.Sprintf("%s, when %s (run %d)", began, taskview.DescribeRun(x.view, p.Name, first), first.Run),
+		process: p.Name,
+		run:     first,
+		check:   taskview.ReportStoppingCheck(x.view, p.Name, first),
 	}
+	if origin.check != (taskview.CheckReport{}) && origin.check == x.causeFact.check {
+		origin.shortText = fmt.Sprintf("%s, with other output (run %d)", began, first.Run)
+	}
+	x.appendCause(origin)
 	o := x.readOutput(p.Name, first)
 	o.omitsKnownStart = true
 	x.addOutput(o)
@@ -131,7 +138,7 @@ func (x *explainer) explainOrigin(p *machine.ProcessState, latest *machine.Run) 
 		x.addLogsCommand(p.Name, first)
 	}
 	if decodedFailureKind(first) == decodedFailureKind(latest) {
-		x.hideFrom(start)
+		x.restrictFrom(start, forScripts)
 		x.Excerpts = slices.DeleteFunc(x.Excerpts, func(e Excerpt) bool { return e.RunID == o.id })
 	}
 }
@@ -248,7 +255,7 @@ func (x *explainer) addLogsCommand(process string, run *machine.Run) {
 	if run != nil && run != x.process(process).Last() {
 		command += fmt.Sprintf(" --run %d", run.Run)
 	}
-	x.appendDetail(Detail{Label: labelLogs, Text: command, process: process})
+	x.appendFact(fact{label: labelLogs, text: command, process: process})
 }
 
 func (x *explainer) explainLiveRun(p *machine.ProcessState) {

@@ -34,7 +34,7 @@ type recurrence struct {
 	taskdir.Line
 	count   int
 	pattern string // Text, with * for the words that vary
-	decoded string // like pattern, for the results of logscan.Decode
+	decoded string // like pattern, for the results of logscan.Quote
 }
 
 // RecurringLines returns the details of Explain that quote the most frequent lines of a running process,
@@ -60,8 +60,12 @@ func (x *explainer) quoteRecurringLines() {
 			line := printableLine(text.TruncateMiddle(pattern, maxQuoteBytes))
 			return fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.Process, r.count, line, age)
 		}
+		f := fact{label: labelLogged, text: describe(r.pattern), shortText: describe(r.decoded)}
 		isRepeat := x.markDisplayed(r.Process, logscan.DecodedKey(text.StripEscapes(r.Text)))
-		x.appendDetail(Detail{Label: labelLogged, Text: describe(r.pattern), displayText: describe(r.decoded), isRedundant: isRepeat})
+		if isRepeat {
+			f.audience = forScripts
+		}
+		x.appendFact(f)
 	}
 }
 
@@ -73,7 +77,7 @@ func (x *explainer) readRecurrences(limit int) (all []recurrence) {
 			if !isLive(p) || (x.Process != "" && x.Process != p.Name) {
 				continue
 			}
-			lines := x.readLog(task.RunID{Process: p.Name, Run: p.Last().Run}, stream)
+			lines := redactLines(x.readLog(task.RunID{Process: p.Name, Run: p.Last().Run}, stream))
 			kinds := countRecurrences(lines, time.Unix(0, x.now.Wall))
 			all = append(all, kinds[:min(len(kinds), limit)]...)
 		}
@@ -119,12 +123,12 @@ func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) 
 		}
 		if _, ok := index[kind]; !ok {
 			index[kind] = len(kinds)
-			kinds = append(kinds, recurrence{Line: l, pattern: l.Text, decoded: logscan.Decode(l.Text)})
+			kinds = append(kinds, recurrence{Line: l, pattern: l.Text, decoded: logscan.Quote(l.Text)})
 		}
 		r := &kinds[index[kind]]
 		r.count++
 		r.pattern = maskDifferences(r.pattern, l.Text)
-		r.decoded = maskDifferences(r.decoded, logscan.Decode(l.Text))
+		r.decoded = maskDifferences(r.decoded, logscan.Quote(l.Text))
 	}
 	sorting.Stable(kinds, func(a, b recurrence) int { return b.count - a.count })
 	return slices.DeleteFunc(kinds, func(r recurrence) bool { return r.count < minRecurrences })

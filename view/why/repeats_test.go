@@ -27,7 +27,7 @@ func TestRepeatedLinesAreQuotedOnce(t *testing.T) {
 		v := unhealthyTask(t)
 		must(t, os.WriteFile(v.Dir.Logs(task.RunID{Process: "web"})+"/stderr", []byte(log.String()), 0o600))
 		var quoted string
-		for _, d := range Explain(v, "web", TaskOnly).Details {
+		for _, d := range Explain(v, "web", TaskOnly).Report().Details {
 			quoted += d.Text + "\n"
 		}
 		if got := strings.Count(quoted, "pool"); got != c.want || strings.Contains(quoted, "[repeated]") != (c.want == 1) {

@@ -54,6 +54,7 @@ func (x *explainer) explainResult() {
 		return
 	}
 	x.addCause(taskview.Cause(v))
+	x.undoCause, _ = taskview.ParseUndoReason(s.Reason)
 	switch v.FailureRule {
 	case machine.FailedByHealthCheck:
 		if c := taskview.FailedCheck(s); c != nil && c.Why != "" {
@@ -103,7 +104,7 @@ func (x *explainer) explainUnkillable() {
 
 func (x *explainer) explainActive() {
 	s := &x.view.State
-	causes := len(x.Causes)
+	causes := len(x.causes)
 	if s.Pause != nil {
 		x.addCause(fmt.Sprintf("paused by %s %s ago", s.Pause.By, x.since(s.Pause.At)))
 		x.addDetail("fix", fmt.Sprintf(`run "dewar unpause %s" to unfreeze its processes`, x.ID))
@@ -131,7 +132,7 @@ func (x *explainer) explainActive() {
 	x.explainExhausted(labelMemory) // last, because a process can work well close to this limit
 	x.Operational = x.Cause == ""
 	x.explainSkippedSteps()
-	if len(x.Causes) == causes {
+	if len(x.causes) == causes {
 		x.addCause(x.describeHealthy())
 	}
 	x.explainRestartBudget("")
@@ -141,7 +142,7 @@ func (x *explainer) explainActive() {
 // describeHealthy summarizes an active task in which nothing is failing.
 func (x *explainer) describeHealthy() string {
 	description := taskview.FormatCounts(x.view.State.Counts)
-	if summary := x.view.Summary(); !summary.Ready && summary.Reason != "" && len(x.Problems) == 0 {
+	if summary := x.view.Summary(); !summary.Ready && summary.Reason != "" && len(x.problems) == 0 {
 		description += "; not ready: " + summary.Reason
 	}
 	return description

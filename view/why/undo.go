@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/text"
@@ -19,7 +18,7 @@ import (
 // AppendUndoCause extends the note of a task that an undo has started again with the cause of the failure, and
 // with the command that explains it. v is the view that was explained, and flags are for that command. It reads
 // the failed task with the caller's permissions, and does nothing if that task is gone.
-func (e Explanation) AppendUndoCause(v *taskdir.View, flags string) {
+func (e *Explanation) AppendUndoCause(v *taskdir.View, flags string) {
 	id, ok := taskview.ParseUndoNote(v.State.Undo)
 	if !ok || id == v.ID { // a task that has reused the ID was removed
 		return
@@ -29,12 +28,12 @@ func (e Explanation) AppendUndoCause(v *taskdir.View, flags string) {
 		return
 	}
 	cause := taskview.WithLastOutput(failed, taskview.Cause(failed))
-	if _, finding, isUndone := strings.Cut(cause, taskview.UndoMarker); isUndone {
-		cause = finding
+	if undone, ok := taskview.ParseUndoReason(failed.State.Reason); ok {
+		cause = undone.String()
 	}
-	for i, d := range e.Details {
-		if d.Text == v.State.Undo {
-			e.Details[i].displayText = fmt.Sprintf(`%s: %s; for details, run "dewar why %s%s"`, d.Text, cause, text.ShellQuote(id), flags)
+	for i, f := range e.facts {
+		if f.text == v.State.Undo {
+			e.facts[i].shortText = fmt.Sprintf(`%s: %s; for details, run "dewar why %s%s"`, f.text, cause, text.ShellQuote(id), flags)
 		}
 	}
 }
@@ -43,7 +42,7 @@ func (e Explanation) AppendUndoCause(v *taskdir.View, flags string) {
 // deployment did. Their runs were killed and have not failed, so nothing else explains them.
 func (x *explainer) quoteUndoneChecks() {
 	s := &x.view.State
-	if !x.view.Finished() || !strings.Contains(s.Reason, taskview.UndoMarker) {
+	if !x.view.Finished() || x.undoCause == (taskview.UndoCause{}) {
 		return
 	}
 	isUnhealthy := func(c machine.CheckState) bool { return c.Judged.Verdict == judge.Unhealthy }
@@ -51,18 +50,17 @@ func (x *explainer) quoteUndoneChecks() {
 	if slices.ContainsFunc(s.Checks, isUnhealthy) {
 		target = x.taskCheckTarget()
 	}
-	quoter := *x
-	quoter.Explanation = Explanation{ID: x.ID} // so that the JSON keeps its entries
+	start := len(x.facts)
 	for i := range s.Processes {
 		p := &s.Processes[i]
 		isChecked := p.Name == target || slices.ContainsFunc(p.Checks, isUnhealthy)
 		if isChecked && !x.explained[p.Name] && p.Last() != nil {
-			quoter.addOutput(x.readOutput(p.Name, p.Last()))
-			quoter.addLogsCommand(p.Name, nil)
+			x.quoteOutput(x.readOutput(p.Name, p.Last()))
+			x.addLogsCommand(p.Name, nil)
 		}
 	}
-	if !slices.ContainsFunc(slices.Concat(x.Details, quoter.Details), Detail.FromLogs) {
-		quoter.addLogsCommand(AllProcesses, nil)
+	if !slices.ContainsFunc(x.facts, func(f fact) bool { return isFromLogs(f.label) }) {
+		x.addLogsCommand(AllProcesses, nil)
 	}
-	x.displayOnly = quoter.Details
+	x.restrictFrom(start, forPeople)
 }

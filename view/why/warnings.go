@@ -27,8 +27,8 @@ func Warnings(v *taskdir.View) (warnings []string) {
 			x.addDetail("warning", cause)
 		}
 	}
-	for _, d := range x.Details {
-		warnings = append(warnings, d.Text)
+	for _, f := range x.facts {
+		warnings = append(warnings, f.text)
 	}
 	for _, r := range readResources(v, "") {
 		if r.Label == labelCPU {
@@ -61,7 +61,7 @@ func (x *explainer) explainFullVolumes() {
 	}
 	for _, warning := range FullVolumes(x.view) {
 		x.Operational = false
-		if !slices.ContainsFunc(x.Details, func(d Detail) bool { return d.Text == warning }) {
+		if !x.hasDetail(warning) {
 			x.addDetail("warning", warning)
 		}
 	}
@@ -84,7 +84,7 @@ func (x *explainer) explainPreStop(process string, run *machine.Run) {
 		return
 	}
 	warning := fmt.Sprintf("pre_stop failed: %s (%s, run %d, %s ago)", run.PreStop.Failure, process, run.Run, x.since(run.PreStop.At))
-	if !slices.Contains(x.Causes, warning) {
+	if !slices.Contains(x.causes, warning) {
 		x.add("warning", warning)
 	}
 }

@@ -149,8 +149,8 @@ shop FAILED: web exited with status 1 after 8ms: a·b
 			if diff := cmp.Diff(strings.TrimPrefix(test.want, "\n"), got.String()); diff != "" {
 				t.Errorf("explanation (-want +got):\n%s", diff)
 			}
-			if got.Causes[0] != got.Cause {
-				t.Errorf("Causes[0] = %q, want %q", got.Causes[0], got.Cause)
+			if got.Report().Causes[0] != got.Cause {
+				t.Errorf("Causes[0] = %q, want %q", got.Report().Causes[0], got.Cause)
 			}
 		})
 	}
