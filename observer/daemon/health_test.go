@@ -44,4 +44,6 @@ func TestUIShowsCauseOfUndo(t *testing.T) {
 	for _, page := range []string{"/", "/tasks/shop"} {
 		h.waitForPage(page, "KILLED", "the deployment failed: web exited with status 7")
 	}
+	h.waitForPage("/", "1 task failed in the last hour", `<h2 class="is-failed">Failed on`)
+	h.waitForPage("/?search=failed", `href="/tasks/shop"`)
 }

@@ -67,7 +67,7 @@ func (s *Site) serveList(w http.ResponseWriter, r *http.Request) {
 		if !t.State.IsTerminal() && t.Broken() {
 			p.Broken++
 		}
-		if t.State == machine.Failed && now.Sub(t.Since) < time.Hour && p.Search == "" {
+		if hasFailed(t.Status) && now.Sub(t.Since) < time.Hour && p.Search == "" {
 			p.Failed++
 		}
 		p.Total++
@@ -78,16 +78,17 @@ func (s *Site) serveList(w http.ResponseWriter, r *http.Request) {
 			p.More++
 			continue
 		}
+		isBroken := isListedAsBroken(t.Status)
 		title := "Running"
 		switch {
 		case t.State.IsTerminal():
-			title = map[bool]string{true: "Failed", false: "Finished"}[t.Broken()] + t.Since.Format(" on Monday, January 2")
-		case t.Broken():
+			title = map[bool]string{true: "Failed", false: "Finished"}[isBroken] + t.Since.Format(" on Monday, January 2")
+		case isBroken:
 			title = "Needs attention"
 		}
 		last := len(p.Tables) - 1 // tasks are sorted in table order
 		if last < 0 || p.Tables[last].Title != title {
-			p.Tables = append(p.Tables, section{title, t.Broken(), web.Table{Head: listHeader}})
+			p.Tables = append(p.Tables, section{title, isBroken, web.Table{Head: listHeader}})
 			last++
 		}
 		p.Tables[last].Rows = append(p.Tables[last].Rows, s.taskRow(t, now, r.Host))
@@ -106,6 +107,14 @@ func (s *Site) serveList(w http.ResponseWriter, r *http.Request) {
 	s.render(w, "list.html", web.Page{Title: title, Body: p})
 }
 
+// hasFailed reports whether a task has failed, or was stopped by its deployment because it did not work.
+func hasFailed(s taskview.Status) bool {
+	return s.State == machine.Failed || (s.State.IsTerminal() && s.HasUndoCause())
+}
+
+// isListedAsBroken reports whether a task belongs in the tables of those that need attention or have failed.
+func isListedAsBroken(s taskview.Status) bool { return s.Broken() || hasFailed(s) }
+
 // listHeader contains the columns of dewar status, plus resource usage.
 var listHeader = slices.Concat(taskview.ListHeader[:len(taskview.ListHeader)-1], []string{"CPU", "MEMORY", "DISK", "PORTS", ""})
 
@@ -115,7 +124,7 @@ func (s *Site) taskRow(t *cachedTask, now time.Time, host string) []web.Cell {
 	texts := t.Row(now)
 	last := len(texts) - 1
 	cells := web.Cells(texts[:last]...)
-	cells[0].To, cells[0].Broken = taskPath(t.dir), t.Broken()
+	cells[0].To, cells[0].Broken = taskPath(t.dir), isListedAsBroken(t.Status)
 	var cpu, memory, disk web.Cell
 	if readings := s.history.readings(t.dir); len(readings) > 0 && !t.State.IsTerminal() {
 		cpu.Text, memory.Text = readings[len(readings)-1].format()
@@ -161,7 +170,11 @@ func matchesSearch(t taskview.Status, now time.Time, search string) bool {
 	if t.Instance != nil {
 		instance = fmt.Sprintf("%s/%d", t.Job, *t.Instance)
 	}
-	text := strings.ToLower(strings.Join(append(t.Row(now), t.Name, t.Job, instance), " "))
+	words := append(t.Row(now), t.Name, t.Job, instance)
+	if hasFailed(t) { // the count of those tasks links to this search
+		words = append(words, "failed")
+	}
+	text := strings.ToLower(strings.Join(words, " "))
 	for word := range strings.FieldsSeq(strings.ToLower(search)) {
 		if !strings.Contains(text, word) {
 			return false

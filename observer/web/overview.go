@@ -81,7 +81,7 @@ func (o *overview) update(now time.Time, limit time.Duration) error {
 	}
 	if !maps.Equal(next, o.byDir) {
 		o.sorted = slices.SortedFunc(maps.Values(next), func(a, b *cachedTask) int {
-			return cmp.Or(taskview.WorstFirst(a.Status, b.Status), cmp.Compare(a.ID, b.ID), cmp.Compare(a.dir, b.dir))
+			return cmp.Or(taskview.CompareBroken(a.Status, b.Status, isListedAsBroken), cmp.Compare(a.ID, b.ID), cmp.Compare(a.dir, b.dir))
 		})
 	}
 	o.byDir = next

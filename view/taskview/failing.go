@@ -69,12 +69,15 @@ func (s Status) Broken() bool {
 
 // WorstFirst compares tasks for sorting: broken active tasks first, then other active tasks,
 // then failed tasks, then other terminated tasks. Terminated tasks are ordered newest first.
-func WorstFirst(a, b Status) int {
+func WorstFirst(a, b Status) int { return CompareBroken(a, b, Status.Broken) }
+
+// CompareBroken is like WorstFirst with another test than Status.Broken.
+func CompareBroken(a, b Status, isBroken func(Status) bool) int {
 	rank := func(s Status) (n int) {
 		if s.State.IsTerminal() {
 			n = 2
 		}
-		if !s.Broken() {
+		if !isBroken(s) {
 			n++
 		}
 		return n
