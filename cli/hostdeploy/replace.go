@@ -9,6 +9,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/worker"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
@@ -57,7 +58,10 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 	result := &r.result
 	err = worker.Call(d.IO, ReplaceOperation, r, result, locks...)
 	if result.Restored && d.Atomic {
-		return d.reportUndo(ctx, r, err)
+		err = d.reportUndo(ctx, r, err)
+	}
+	if err != nil && result.Failure != "" { // the undo may have pushed the explanation off the screen
+		return fmt.Errorf("%w; the new task %s", err, text.Printable(result.Failure))
 	}
 	if err != nil || d.Atomic {
 		return err
