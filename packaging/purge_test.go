@@ -50,10 +50,15 @@ for kept in tasks/.storage tasks/photos images/layers ranges/notes scheduler/bac
 done`)
 }
 
-// runInEmptyHost runs a script that sees no other processes, and an empty /var/lib and /run.
+// runInEmptyHost runs a script that sees no other processes, and an empty /var/lib, /run and
+// /etc/dewar.
 func runInEmptyHost(t *testing.T, script string) {
 	t.Helper()
-	script = "mount -t tmpfs none /var/lib; mount -t tmpfs none /run\n" + script
+	const hideHost = `mount -t tmpfs none /var/lib
+mount -t tmpfs none /run
+if [ -d /etc/dewar ]; then mount -t tmpfs none /etc/dewar; fi
+`
+	script = hideHost + script
 	if output, err := exec.Command("unshare", "--pid", "--fork", "--mount-proc", "sh", "-exc", script).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, output)
 	}

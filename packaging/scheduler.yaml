@@ -19,7 +19,10 @@ recommends: [dewar-agent]
 changelog: changelog.yaml
 contents:
   - {src: bin/, dst: /usr/bin, type: tree}
-  - {src: files/etc/dewar/, dst: /etc/dewar, type: config|noreplace|tree}
+  - {dst: /etc/dewar, type: dir, file_info: {mode: 0755}}
+  # The deb's postinst creates this file instead. Its text changes with every log format, and dpkg
+  # would stop an unattended upgrade to ask about an edited copy. rpm never asks.
+  - {src: files/usr/share/dewar/scheduler.yaml, dst: /etc/dewar/scheduler.yaml, type: config|noreplace, packager: rpm}
   - {src: files/usr/, dst: /usr, type: tree}
   - {src: preset/, dst: /usr/lib/systemd/system-preset, type: tree, packager: rpm}
   - {src: doc/, dst: /usr/share/doc/dewar-scheduler, type: tree}

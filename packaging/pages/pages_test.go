@@ -23,6 +23,11 @@ func TestSettings(t *testing.T) {
 	quickArgs := map[string][]string{ // arguments that make the program exit quickly
 		"observer.yaml": {"metrics", "--root", t.TempDir()}, "executor.yaml": {"--can-take", "/nowhere"}, "scheduler.yaml": nil,
 	}
+	directories := map[string]string{
+		"observer.yaml":  "agent/etc/dewar",
+		"executor.yaml":  "agent/etc/dewar",
+		"scheduler.yaml": "scheduler/usr/share/dewar", // the template for /etc/dewar
+	}
 	for _, p := range documented {
 		if p.settingsFile == "" {
 			continue
@@ -32,11 +37,8 @@ func TestSettings(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			paths, err := filepath.Glob("../files/*/etc/dewar/" + p.settingsFile)
-			if err != nil || len(paths) != 1 {
-				t.Fatalf("got files %v and error %v, want one file", paths, err)
-			}
-			want, path := defaultSettingsFile(p.name, c), paths[0]
+			want := defaultSettingsFile(p.name, c)
+			path := filepath.Join("../files", directories[p.settingsFile], p.settingsFile)
 			if *transcript.Rewrite {
 				if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 					t.Fatal(err)

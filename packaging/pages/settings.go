@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/internal/config/manual"
 )
 
-// laterSettings are left out of the files in /etc/dewar, which must stay as they were released. If a package
-// changes one that a user has edited, dpkg asks which to keep, and an unattended upgrade fails.
+// laterSettings are left out of the files in /etc/dewar, because those of dewar-agent must stay as they were
+// released. If a deb changes one that a user has edited, dpkg asks which to keep, and an unattended upgrade fails.
 var laterSettings = []string{"log-level", "log-json"}
 
 // defaultSettingsFile returns the initial file for /etc/dewar. All of its options are commented out.

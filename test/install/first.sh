@@ -19,6 +19,7 @@ says 'memory' dewar why greedy
 
 # tasks of a Mesos agent
 install scheduler
+cmp /usr/share/dewar/scheduler.yaml /etc/dewar/scheduler.yaml
 refuse systemctl is-failed dewar-scheduler.service
 test -x /usr/bin/dewar-local
 setsid dewar local --agents 1 --dir /srv/cluster "$here/job.yaml" >/srv/cluster.log 2>&1 &

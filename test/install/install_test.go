@@ -17,6 +17,7 @@ func TestInstall(t *testing.T) {
 	dist := buildPackages(t)
 	t.Run("rpm", func(t *testing.T) { testRPM(t, dist) })
 	t.Run("debian", func(t *testing.T) { testDebian(t, dist) })
+	t.Run("upgrade", func(t *testing.T) { testUpgrades(t, dist) })
 }
 
 func testDebian(t *testing.T, dist string) {
@@ -51,9 +52,16 @@ func buildPackages(t *testing.T) string {
 	if dist := os.Getenv("DEWAR_DIST"); dist != "" {
 		return dist
 	}
+	return runDist(t, "../..")
+}
+
+// runDist builds the packages of a source tree, with additional environment variables, and
+// returns their directory.
+func runDist(t *testing.T, source string, env ...string) string {
 	dist := filepath.Join(t.TempDir(), "dist")
 	cmd := exec.Command("packaging/dist.sh", "-arch", "amd64", "-out", dist)
-	cmd.Dir = "../.."
+	cmd.Dir = source
+	cmd.Env = append(cmd.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build the packages: %v\n%s", err, out)
 	}

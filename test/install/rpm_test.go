@@ -28,19 +28,26 @@ daemon-reload
 
 `
 
-// testRPM installs, reinstalls and removes each rpm in a root directory that contains only a
-// shell and a systemctl that records its arguments.
-func testRPM(t *testing.T, dist string) {
-	rpm, busybox := needs.Program(t, "rpm"), needs.Program(t, "busybox")
+// newRPMRoot returns a root directory that contains only a shell, and a systemctl that records its
+// arguments in /systemctl.log.
+func newRPMRoot(t *testing.T) string {
+	busybox := needs.Program(t, "busybox")
 	root := t.TempDir()
 	mustRun(t, "mkdir", "-p", filepath.Join(root, "bin"), filepath.Join(root, "dev"), filepath.Join(root, "proc"), filepath.Join(root, "run/systemd/system"))
 	mustRun(t, "mknod", filepath.Join(root, "dev/null"), "c", "1", "3")
 	mustRun(t, "cp", busybox, filepath.Join(root, "bin/busybox"))
 	mustRun(t, "chroot", root, "/bin/busybox", "--install", "-s", "/bin")
-	log := filepath.Join(root, "systemctl.log")
 	if err := os.WriteFile(filepath.Join(root, "bin/systemctl"), []byte("#!/bin/sh\necho \"$@\" >>/systemctl.log\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	return root
+}
+
+// testRPM installs, reinstalls and removes each rpm.
+func testRPM(t *testing.T, dist string) {
+	rpm := needs.Program(t, "rpm")
+	root := newRPMRoot(t)
+	log := filepath.Join(root, "systemctl.log")
 	for name, unit := range map[string]string{"dewar-agent": "dewar-observer.service", "dewar-scheduler": "dewar-scheduler.service"} {
 		file := globOne(t, dist, name+"*.rpm")
 		mustRun(t, rpm, "-K", "--nosignature", file)

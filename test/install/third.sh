@@ -15,4 +15,5 @@ dewar kill pair lasting fresh deployed
 apt-get -q -y purge dewar-agent dewar-scheduler
 refuse systemctl is-active dewar-observer.service
 refuse test -e /var/lib/dewar
+refuse test -e /etc/dewar
 calm

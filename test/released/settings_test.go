@@ -1,37 +1,100 @@
 package released
 
 import (
+	"io/fs"
 	"os"
+	"os/exec"
+	"path"
 	"path/filepath"
-	"regexp"
+	"strings"
 	"testing"
 
+	"github.com/goccy/go-yaml"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 
-// If a package changes a file in /etc that a user has edited, dpkg asks which one to keep, and an
-// unattended upgrade fails. Only a new log format justifies that, because it requires an operator anyway.
-func TestFilesInEtcAreUnchanged(t *testing.T) {
-	needs.Time(t)
-	source := programs.LastRelease().Source(t)
-	paths, err := filepath.Glob(filepath.Join(source, "packaging/files/*/etc/dewar/*"))
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("found no files of the release: %v", err)
+// packageEntry is an item of contents in one of the nfpm files in packaging.
+type packageEntry struct {
+	Src      string `yaml:"src"`
+	Dst      string `yaml:"dst"`
+	Type     string `yaml:"type"`
+	Packager string `yaml:"packager"` // "": both deb and rpm
+}
+
+// entriesInEtc returns the files that the tree's package for side, such as "agent", puts into
+// /etc. It expands trees. Src is relative to the top of the repository.
+func entriesInEtc(t *testing.T, side string) []packageEntry {
+	t.Helper()
+	data, err := os.ReadFile("../../packaging/" + side + ".yaml")
+	if err != nil {
+		t.Fatal(err)
 	}
-	read := func(path string) string {
-		data, err := os.ReadFile(path)
+	var description struct {
+		Contents []packageEntry `yaml:"contents"`
+	}
+	if err := yaml.Unmarshal(data, &description); err != nil {
+		t.Fatal(err)
+	}
+	var files []packageEntry
+	for _, entry := range description.Contents {
+		if !strings.HasPrefix(entry.Dst, "/etc") || entry.Type == "dir" {
+			continue
+		}
+		source := path.Join("packaging/files", side, strings.TrimPrefix(entry.Src, "files/"))
+		err := fs.WalkDir(os.DirFS("../.."), source, func(name string, d fs.DirEntry, err error) error {
+			if err == nil && !d.IsDir() {
+				file := entry
+				file.Src = name
+				file.Dst = path.Join(entry.Dst, strings.TrimPrefix(name, source))
+				files = append(files, file)
+			}
+			return err
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return regexp.MustCompile(`(?m)^#max-log-format: \d+$`).ReplaceAllString(string(data), "")
 	}
-	for _, path := range paths {
-		name := path[len(source)+1:]
-		if diff := cmp.Diff(read(path), read(filepath.Join("../..", name))); diff != "" {
-			t.Errorf("%s has changed; add a new setting to laterSettings in packaging/pages (-release +tree):\n%s", name, diff)
+	return files
+}
+
+// If a deb changes a file in /etc that a user has edited, or adds one that a user has created, dpkg
+// asks which one to keep, and an unattended upgrade fails. So every such file must be the same as in
+// all releases from 0.6 on. A file that has to change cannot be part of the deb; see scheduler.yaml.
+func TestFilesInEtcAreUnchanged(t *testing.T) {
+	needs.Program(t, "git")
+	const release06 = 5
+	releases := programs.Releases[release06:]
+	if err := releases[0].CheckHistory(); err != nil {
+		t.Skip(err)
+	}
+	compared := 0
+	for _, side := range []string{"agent", "aurora", "scheduler"} {
+		for _, file := range entriesInEtc(t, side) {
+			if !strings.HasPrefix(file.Type, "config|noreplace") {
+				t.Errorf("%s has the type %q, so an upgrade would overwrite a user's changes", file.Dst, file.Type)
+			}
+			if file.Packager == "rpm" {
+				continue
+			}
+			current, err := os.ReadFile(filepath.Join("../..", file.Src))
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, release := range releases {
+				released, err := exec.Command("git", "show", release.Commit+":"+path.Join("packaging/files", side, file.Dst)).Output()
+				if err != nil {
+					t.Errorf("release %s has no %s: %v", release, file.Dst, err)
+				} else if diff := cmp.Diff(string(released), string(current)); diff != "" {
+					t.Errorf("%s has changed since release %s; add a new setting to laterSettings in packaging/pages (-release +tree):\n%s", file.Dst, release, diff)
+				}
+				compared++
+			}
 		}
+	}
+	if compared == 0 {
+		t.Error("found no files for /etc")
 	}
 }
