@@ -60,8 +60,8 @@ func parseEntry(line string) (e entry, ok bool) {
 	if e.message == "" && e.err == "" {
 		return entry{}, false
 	}
-	isComplete := e.message != "" && e.err != ""
-	if !isComplete && e.level.asLevel() != routineLevel {
+	isSelfContained := e.err != "" || e.level.asLevel() == routineLevel
+	if e.message == "" || !isSelfContained { // a message may have a name that is not known here
 		e.others = e.selectOthers(fields)
 	}
 	switch {
@@ -169,8 +169,9 @@ func (e *entry) summary() string {
 	return strings.TrimSuffix(message, ":") + ": " + err
 }
 
-// decode returns a JSON log line as one printable line, and any other line unchanged. It reduces a line to
-// its message and its error if it has both, or states a level below warning. Otherwise the other fields follow.
+// decode returns a JSON log line as one printable line, and any other line unchanged. It reduces a line that
+// has a message to that and its error, if it has one or states a level below warning. Otherwise the other
+// fields follow.
 func decode(line string) string {
 	e, ok := parseEntry(line)
 	if !ok {

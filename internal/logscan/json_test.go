@@ -33,6 +33,7 @@ func TestQuoteDecodesJSON(t *testing.T) {
 		`{"s":"W","msg":"no file","attr":{"path":"/srv/a","error":0}}`:                           "no file attr.path=/srv/a attr.error=0",
 		`{"level":"fatal","msg":"no tenant","tenant_id":"acme","stacktrace":"main.f\n\ta.go:3"}`: "no tenant tenant_id=acme",
 		`{"@message":"no file","path":"/srv/a"}`:                                                 "no file path=/srv/a",
+		`{"level":"info","fields":{"text":"no file","error":"denied"}}`:                          "denied fields.text=no file",
 		`{"event":"no file","error":"denied"}`:                                                   "denied event=no file",
 
 		`{"msg":"\u001b[31ma\u001b[0m\nb\u0007\u202e"}`:            "a b··",
