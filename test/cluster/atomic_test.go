@@ -186,3 +186,23 @@ func TestAtomicNamesUnconfirmedProcesses(t *testing.T) {
 		})
 	}
 }
+
+// The cause ends the output. Before that, it is printed only once, when the rollback or the undo begins.
+func TestAtomicStatesCauseOnce(t *testing.T) {
+	for name, c := range map[string]struct{ web, check, cause string }{
+		"update":    {"exit=1s status=7", "exit=1s", "instance 0: "},
+		"batch job": {"", "exit=1s status=7", "job www/prod/check is FAILED"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				f.expect(0, "job run "+f.appFile(versioned("api", 1, "v1", ""), versioned("web", 1, "v1", "")))
+				release := f.invoke("job run --atomic " + f.appFile(versioned("api", 1, "v2", ""), versioned("web", 1, "v2 "+c.web, ""), "check, "+batchOf(c.check)))
+				f.expectResult(release, 1, "undoing the deployment")
+				progress, final, _ := strings.Cut(release.output, "dewar: ")
+				if strings.Count(progress, c.cause) != 1 || !strings.Contains(final, c.cause) {
+					t.Errorf("got\n%s\nwant %q in the final error, and once before it", release.output, c.cause)
+				}
+			})
+		})
+	}
+}
