@@ -160,7 +160,7 @@ func staysOutsideSandbox(name, supervisor string) bool {
 
 // readDirNames returns the names of the entries of dir.
 func readDirNames(dir string) ([]string, error) {
-	fd, err := sys.OpenatZ(unix.AT_FDCWD, []byte(dir+"\x00"), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
+	fd, err := sys.OpenatZ(unix.AT_FDCWD, sys.StringZ(dir), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,7 @@ import (
 // descriptors, which cannot have been inherited: if one of 0 to 2 is non-blocking, package os
 // makes the runtime open an epoll set before main, and closing that would crash the program.
 func closeInherited() error {
-	dir, err := sys.OpenatZ(unix.AT_FDCWD, []byte("/proc/self/fd\x00"), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
+	dir, err := sys.OpenatZ(unix.AT_FDCWD, sys.StringZ("/proc/self/fd"), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return err
 	}

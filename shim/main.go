@@ -105,7 +105,7 @@ func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, i
 	if err := s.setUp(); err != nil {
 		return nil, protocol.ExitSystem, err
 	}
-	if sys.ExistsZ([]byte(protocol.FailingName + "\x00")) { // left by an earlier shim
+	if sys.ExistsZ(sys.StringZ(protocol.FailingName)) { // left by an earlier shim
 		s.supervisor.failing = true
 	}
 	s.checkShutdownFile(proc.BootTime())
@@ -132,7 +132,7 @@ func (s *shim) setUp() error {
 		return errors.New("become the subreaper: " + err.Error())
 	}
 	// The process name would otherwise be "exe" after re-executing /proc/self/exe.
-	name := []byte("dewar-shim\x00")
+	name := sys.StringZ("dewar-shim")
 	if _, _, e := syscall.Syscall(unix.SYS_PRCTL, unix.PR_SET_NAME, uintptr(unsafe.Pointer(&name[0])), 0); e != 0 {
 		return errors.New("set the process name: " + e.Error())
 	}
@@ -149,7 +149,7 @@ func (s *shim) setUp() error {
 	if s.epollFd, err = syscall.EpollCreate1(syscall.EPOLL_CLOEXEC); err != nil {
 		return errors.New("create epoll set: " + err.Error())
 	}
-	if s.nullFd, err = sys.OpenatZ(unix.AT_FDCWD, []byte("/dev/null\x00"), syscall.O_RDWR, 0); err != nil {
+	if s.nullFd, err = sys.OpenatZ(unix.AT_FDCWD, sys.StringZ("/dev/null"), syscall.O_RDWR, 0); err != nil {
 		return sys.NewPathError("open", "/dev/null", err)
 	}
 	s.signalFd, err = catchSignals()
@@ -169,10 +169,10 @@ func (s *shim) setUp() error {
 // original limit.
 func readSettings(env []string) (settings, error) {
 	cfg := settings{
-		restartDelays:   []int64{0, 1_000_000_000, 5_000_000_000},
-		stableAfter:     10_000_000_000,
-		shutdownTimeout: 30_000_000_000,
-		maxSuspension:   30_000_000_000,
+		restartDelays:   []int64{0, second, 5 * second},
+		stableAfter:     10 * second,
+		shutdownTimeout: 30 * second,
+		maxSuspension:   30 * second,
 	}
 	var err error
 	for _, e := range env {

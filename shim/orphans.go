@@ -21,7 +21,7 @@ type orphan struct {
 // sessionGrace is the time between SIGTERM and SIGKILL for processes that remain in a session
 // after its main process has exited. After exit status 0 they also get this long before SIGTERM
 // to leave the session, because a daemon's parent exits before the daemon calls setsid.
-const sessionGrace = int64(1_000_000_000)
+const sessionGrace = second
 
 // minSessionPollInterval is the delay before the first check for whether the processes have
 // left the session, which the kernel does not report. The delay doubles with each check.

@@ -13,7 +13,7 @@ import (
 
 // removedGrace is the grace period for a task's processes after its directory is deleted, in
 // nanoseconds.
-const removedGrace = int64(10_000_000_000)
+const removedGrace = 10 * second
 
 // watchRemoval requests SIGIO whenever an entry is deleted from the task directory. It uses
 // dnotify, because a user is limited to 128 inotify instances and inotify does not report the
@@ -24,7 +24,7 @@ func watchRemoval() {
 		dnDelete = 0x8
 		dnMulti  = 0x80000000
 	)
-	fd, err := sys.OpenatZ(unix.AT_FDCWD, []byte(".\x00"), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
+	fd, err := sys.OpenatZ(unix.AT_FDCWD, sys.StringZ("."), syscall.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return
 	}
@@ -37,7 +37,7 @@ func watchRemoval() {
 // started or requested after that. It reports whether the directory was deleted.
 func (s *shim) stopIfRemoved() bool {
 	for _, name := range [...]string{protocol.LockName, protocol.SockName, "task.json", "runs"} {
-		if sys.ExistsZ([]byte(name + "\x00")) {
+		if sys.ExistsZ(sys.StringZ(name)) {
 			return false
 		}
 	}

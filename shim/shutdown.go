@@ -35,7 +35,7 @@ const (
 )
 
 // defaultGrace is the grace period of a request that specifies none, in nanoseconds.
-const defaultGrace = int64(60_000_000_000)
+const defaultGrace = 60 * second
 
 // requestShutdown turns a signal to the shim into a persistent request to stop the task.
 func (s *shim) requestShutdown(sig syscall.Signal) {
@@ -47,12 +47,12 @@ func (s *shim) requestShutdown(sig syscall.Signal) {
 		return
 	}
 	b := protocol.AppendInt(nil, "version", protocol.Version)
-	b = protocol.AppendField(b, "grace", strconv.FormatInt(defaultGrace/1_000_000_000, 10))
+	b = protocol.AppendField(b, "grace", strconv.FormatInt(defaultGrace/second, 10))
 	b = protocol.AppendField(b, "by", protocol.BySignal+strconv.Itoa(int(sig))+" to the shim")
 	b = protocol.AppendField(b, "reason", "")
 	b = protocol.AppendInt(b, "wall", proc.WallTime())
 	b = protocol.AppendInt(b, "end", 1)
-	if !sys.ExistsZ([]byte(protocol.ShutdownName + "\x00")) {
+	if !sys.ExistsZ(sys.StringZ(protocol.ShutdownName)) {
 		err := writeFileAtomic(protocol.ShutdownName, b, false)
 		if err != nil {
 			logs.PrintError(err.Error())
@@ -80,7 +80,7 @@ func (s *shim) recordShutdownRequest(now int64) {
 
 // checkShutdownFile detects a shutdown that was requested without a signal.
 func (s *shim) checkShutdownFile(now int64) {
-	if sys.ExistsZ([]byte(protocol.ShutdownName + "\x00")) {
+	if sys.ExistsZ(sys.StringZ(protocol.ShutdownName)) {
 		s.recordShutdownRequest(now)
 	}
 }

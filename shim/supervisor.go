@@ -48,8 +48,8 @@ func (p *supervisorProcess) requestSuccessor() {
 }
 
 const (
-	backoffResetUptime     = int64(60_000_000_000) // uptime after which the failure count is reset
-	immediateRestartUptime = int64(5_000_000_000)  // uptime after which a restart is immediate, regardless of the count
+	backoffResetUptime     = 60 * second // uptime after which the failure count is reset
+	immediateRestartUptime = 5 * second  // uptime after which a restart is immediate, regardless of the count
 	maxSupervisorLogSize   = 1 << 20
 	failingTailSize        = 2048
 )
@@ -138,10 +138,10 @@ func (s *shim) execSupervisor() error {
 // openSupervisorLog opens the file that receives the supervisor's stderr, rotating it first if
 // it is too large.
 func openSupervisorLog() (int, error) {
-	name := []byte(protocol.SupervisorLogName + "\x00")
+	name := sys.StringZ(protocol.SupervisorLogName)
 	var st syscall.Stat_t
 	if err := syscall.Lstat(protocol.SupervisorLogName, &st); err == nil && st.Size > maxSupervisorLogSize {
-		if err := sys.RenameatZ(unix.AT_FDCWD, name, []byte(protocol.SupervisorLogName+".1\x00"), 0); err != nil {
+		if err := sys.RenameatZ(unix.AT_FDCWD, name, sys.StringZ(protocol.SupervisorLogName+".1"), 0); err != nil {
 			return -1, sys.NewPathError("rotate", protocol.SupervisorLogName, err)
 		}
 	}
@@ -227,7 +227,7 @@ func (s *shim) writeFailing(w waitInfo, err error, delay int64) {
 }
 
 func supervisorLogTail() string {
-	fd, err := sys.OpenatZ(unix.AT_FDCWD, []byte(protocol.SupervisorLogName+"\x00"), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	fd, err := sys.OpenatZ(unix.AT_FDCWD, sys.StringZ(protocol.SupervisorLogName), syscall.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return ""
 	}
@@ -258,7 +258,7 @@ func (s *shim) clearFailing() {
 // writeFileAtomic writes a file in the task directory under a temporary name and renames it. If
 // replace is false, an existing file is kept.
 func writeFileAtomic(name string, b []byte, replace bool) error {
-	next := []byte(name + ".next\x00")
+	next := sys.StringZ(name + ".next")
 	fd, err := sys.OpenatZ(unix.AT_FDCWD, next, syscall.O_WRONLY|syscall.O_CREAT|syscall.O_TRUNC|syscall.O_NOFOLLOW, 0o640)
 	if err != nil {
 		return sys.NewPathError("create", name+".next", err)
@@ -268,11 +268,11 @@ func writeFileAtomic(name string, b []byte, replace bool) error {
 	if err != nil {
 		return sys.NewPathError("write", name+".next", err)
 	}
-	z := []byte(name + "\x00")
-	if !replace && sys.ExistsZ(z) {
+	target := sys.StringZ(name)
+	if !replace && sys.ExistsZ(target) {
 		return sys.UnlinkatZ(unix.AT_FDCWD, next, 0)
 	}
-	if err := sys.RenameatZ(unix.AT_FDCWD, next, z, 0); err != nil {
+	if err := sys.RenameatZ(unix.AT_FDCWD, next, target, 0); err != nil {
 		return sys.NewPathError("rename", name, err)
 	}
 	return nil

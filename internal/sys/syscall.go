@@ -37,6 +37,10 @@ func OpenatZ(dir int, path []byte, flags int, mode uint32) (int, error) {
 	return syscallAt(unix.SYS_OPENAT, dir, path, uintptr(flags|syscall.O_CLOEXEC), uintptr(mode), 0)
 }
 
+// StringZ returns a NUL-terminated copy of s, for the functions whose names end in Z. It may allocate, so
+// code that runs often builds its paths in a buffer instead.
+func StringZ(s string) []byte { return append([]byte(s), 0) }
+
 // MkdiratZ creates a directory.
 func MkdiratZ(dir int, path []byte, mode uint32) error {
 	_, err := syscallAt(unix.SYS_MKDIRAT, dir, path, uintptr(mode), 0, 0)
