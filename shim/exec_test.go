@@ -171,7 +171,7 @@ func TestInheritedState(t *testing.T) {
 func TestDescriptors(t *testing.T) {
 	for _, mode := range []string{"standard", "rotate"} {
 		f := start(t)
-		id := f.spawn("p", "", withArgs("/bin/sleep", "1000"), func(s *protocol.Spec) { s.Mode, s.LogSize = mode, 1000 })
+		id := f.spawn("p", "", withArgs("/bin/sleep", "1000"), func(s *protocol.Spec) { s.Mode, s.LogSize = protocol.LogMode(mode), 1000 })
 		f.waitEvent(protocol.EventStarted, id)
 		// The program's loader has some open for a moment.
 		waitFor(t, mode+": three open descriptors", func() bool {

@@ -32,7 +32,7 @@ func TestAttributesRejected(t *testing.T) {
 		change func(*protocol.Spec)
 		want   string
 	}{
-		"limit":    {func(s *protocol.Spec) { s.Rlimits = []int{7, 10, more} }, "set the nofile limit: "},
+		"limit":    {func(s *protocol.Spec) { s.Rlimits = []protocol.Rlimit{{Resource: 7, Soft: 10, Hard: more}} }, "set the nofile limit: "},
 		"priority": {func(s *protocol.Spec) { s.Nice, s.NiceExplicit = -5, true }, "set the nice value to -5: "},
 		"oom":      {func(s *protocol.Spec) { s.OOMAdj, s.OOMAdjExplicit = -900, true }, "set oom_score_adj to -900: "},
 	} {
@@ -48,7 +48,7 @@ func TestAttributesRejected(t *testing.T) {
 		}
 	}
 	id := f.spawn("capped", "ulimit -Hn; nice; cat /proc/self/oom_score_adj", func(s *protocol.Spec) {
-		s.Rlimits, s.Capped, s.Nice, s.OOMAdj = []int{7, 10, more}, []int{7}, -5, -900
+		s.Rlimits, s.Capped, s.Nice, s.OOMAdj = []protocol.Rlimit{{Resource: 7, Soft: 10, Hard: more}}, []int{7}, -5, -900
 	})
 	if s := f.waitEnded(id); s.Exit != 0 || !strings.HasPrefix(f.log(id, "stdout"), strconv.Itoa(int(files.Max))+"\n") {
 		t.Errorf("status %+v, %q", s, f.log(id, "stdout"))
@@ -69,7 +69,7 @@ func TestRootRaisesDefaultLimit(t *testing.T) {
 	f := start(t)
 	higher := int(nice.Max) + 1
 	id := f.spawn("p", "grep 'nice priority' /proc/self/limits", func(s *protocol.Spec) {
-		s.Rlimits = []int{unix.RLIMIT_NICE, higher, higher}
+		s.Rlimits = []protocol.Rlimit{{Resource: unix.RLIMIT_NICE, Soft: higher, Hard: higher}}
 		s.Capped = []int{unix.RLIMIT_NICE}
 	})
 	status := f.waitEnded(id)
@@ -100,7 +100,7 @@ func TestLimitsInUserNamespace(t *testing.T) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
 		t.Fatal(err)
 	}
-	tooHigh := []int{syscall.RLIMIT_NOFILE, 100, int(files.Max) + 1}
+	tooHigh := []protocol.Rlimit{{Resource: syscall.RLIMIT_NOFILE, Soft: 100, Hard: int(files.Max) + 1}}
 	f := start(t, inUserNamespace)
 
 	id := f.spawn("default", "ulimit -Sn; ulimit -Hn", func(s *protocol.Spec) {

@@ -22,7 +22,9 @@ func withRotation(size int64, backups int) func(*protocol.Spec) {
 	return func(s *protocol.Spec) { s.Mode, s.LogSize, s.Backups = "rotate", size, backups }
 }
 
-func withDest(d string) func(*protocol.Spec) { return func(s *protocol.Spec) { s.Dest = d } }
+func withDest(d string) func(*protocol.Spec) {
+	return func(s *protocol.Spec) { s.Dest = protocol.LogDest(d) }
+}
 
 // printLinesScript returns a script that prints n numbered lines of 10 bytes each.
 func printLinesScript(n int) string {
@@ -181,7 +183,7 @@ func TestDestinations(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			id := f.spawn(c.dest+mode, script, withRotation(1000, 1), withDest(c.dest), func(s *protocol.Spec) { s.Mode = mode })
+			id := f.spawn(c.dest+mode, script, withRotation(1000, 1), withDest(c.dest), func(s *protocol.Spec) { s.Mode = protocol.LogMode(mode) })
 			s := f.waitEnded(id)
 			if s.Exit != 1 || s.Tail != "to-err\n" {
 				t.Errorf("%s %s: status %+v", c.dest, mode, s)
@@ -321,7 +323,7 @@ func testPlantedFile(t *testing.T, put func(path, outside string) error, name, m
 	if err := put(filepath.Join(f.dir.Logs(id), name), outside); err != nil {
 		t.Fatal(err)
 	}
-	err := f.trySpawn(id, printLinesScript(50)+"; echo err >&2; exit 1", withRotation(100, 2), func(s *protocol.Spec) { s.Mode = mode })
+	err := f.trySpawn(id, printLinesScript(50)+"; echo err >&2; exit 1", withRotation(100, 2), func(s *protocol.Spec) { s.Mode = protocol.LogMode(mode) })
 	atStart := name == "stdout" || name == "stderr"
 	switch {
 	case err != nil:
@@ -362,7 +364,7 @@ func TestPlantedDirectories(t *testing.T) {
 				t.Fatal(err)
 			}
 			id := run("p", 0)
-			err := f.trySpawn(id, "echo x", withRotation(100, 2), func(s *protocol.Spec) { s.Mode = mode })
+			err := f.trySpawn(id, "echo x", withRotation(100, 2), func(s *protocol.Spec) { s.Mode = protocol.LogMode(mode) })
 			if err == nil {
 				if s := f.waitEnded(id); !strings.Contains(s.Error, "log directory") {
 					t.Errorf("%s %s: status %+v", at, mode, s)
@@ -392,7 +394,7 @@ func TestLogPermissions(t *testing.T) {
 	for i, mode := range []string{"standard", "rotate", "standard", "rotate"} {
 		f := start(t)
 		id := f.spawn(mode, printLinesScript(50)+"; echo the end >&2; exit 3", withRotation(100, 1), func(s *protocol.Spec) {
-			s.Mode, s.UID, s.GID, s.Cwd = mode, uid, gid, "/"
+			s.Mode, s.UID, s.GID, s.Cwd = protocol.LogMode(mode), uid, gid, "/"
 			if i >= 2 {
 				s.UID, s.GID, s.LogUID, s.LogGID = 0, 0, uid, gid
 			}

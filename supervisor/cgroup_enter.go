@@ -23,7 +23,7 @@ func (cg *taskCgroups) prepareRun(spec *protocol.Spec, id task.RunID) error {
 	}
 	leaf := cg.tree.Process(id.Process)
 	spec.Group, spec.Joins = leaf.Entry()
-	spec.Counts = cg.baselineCounts(id.Process)
+	spec.OOMBaseline = cg.baselineCounts(id.Process)
 	return nil
 }
 

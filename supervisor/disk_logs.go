@@ -39,8 +39,8 @@ func (l *diskLimit) prepareLogs(spec *protocol.Spec, process string) {
 	const maxFiles = 1000 // so that the shim deletes none, also after the limit is raised
 	files := min(16*len(l.launch.Task.Processes), maxFiles/4)
 	size := max(int64(l.limit)/int64(files), 64<<10)
-	if spec.Mode != "rotate" || spec.LogSize > max(size, int64(l.limit)/int64(spec.Backups+1)) {
-		spec.Mode = "rotate"
+	if spec.Mode != protocol.LogRotate || spec.LogSize > max(size, int64(l.limit)/int64(spec.Backups+1)) {
+		spec.Mode = protocol.LogRotate
 		spec.LogSize = size
 		spec.Backups = maxFiles
 	}

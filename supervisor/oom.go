@@ -115,7 +115,7 @@ func (o *oomWatcher) oomForRun(id task.RunID) *machine.OOM {
 		return o.killedWithVictim[id]
 	}
 	spec, _, err := client.ReadSpec(o.config.Dir, id)
-	before, after := spec.Counts, c.values()
+	before, after := spec.OOMBaseline, c.values()
 	if err != nil || len(before) != len(after) {
 		o.config.logf("cannot determine whether %s ran out of memory: %v", id, err)
 		return o.killedWithVictim[id]

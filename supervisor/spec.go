@@ -67,8 +67,8 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 		Umask:       int(l.Task.UmaskOf(*p)),
 		NoNewPrivs:  l.Task.NoNewPrivs,
 		LogDir:      id.LogDir(),
-		Dest:        string(p.Logger.Destination),
-		Mode:        string(p.Logger.Mode),
+		Dest:        protocol.LogDest(p.Logger.Destination),
+		Mode:        protocol.LogMode(p.Logger.Mode),
 		LogSize:     int64(p.Logger.Rotate.LogSize),
 		Backups:     p.Logger.Rotate.Backups,
 		Merged:      p.Stderr == task.StderrToStdout,
@@ -103,7 +103,7 @@ func (l *launchedTask) setAttributes(spec *protocol.Spec, p *task.Process) {
 	limits, defaults := l.rlimits(p)
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		r := limits[name]
-		spec.Rlimits = append(spec.Rlimits, task.RlimitNumber(name), int(r.Soft), int(r.Hard))
+		spec.Rlimits = append(spec.Rlimits, protocol.Rlimit{Resource: task.RlimitNumber(name), Soft: int(r.Soft), Hard: int(r.Hard)})
 	}
 	for _, name := range defaults {
 		spec.Capped = append(spec.Capped, task.RlimitNumber(name))

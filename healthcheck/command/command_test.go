@@ -14,6 +14,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/command"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -191,7 +192,7 @@ func TestExecutionContext(t *testing.T) {
 	t.Setenv("SECRET_OF_OURS", "1")
 	withAndWithoutCgroups(t, func(f *fixture) {
 		f.spec.Nice = 5
-		f.spec.Rlimits = []int{syscall.RLIMIT_NOFILE, 77, 78}
+		f.spec.Rlimits = []protocol.Rlimit{{Resource: syscall.RLIMIT_NOFILE, Soft: 77, Hard: 78}}
 		c := f.shell("c", "id -u; id -g; id -G; pwd; umask; nice; ulimit -n; grep NoNewPrivs /proc/self/status; ls /proc/self/fd | wc -l; echo $(env | cut -d= -f1 | sort); echo $DEWAR_COMMAND $DEWAR_PID $MORE; touch made; echo /dev/stdout >/dev/stdout")
 		c.Main, c.Env = 1234, []string{"MORE=more", "HOME=/elsewhere"}
 		r := f.run(c)

@@ -24,10 +24,10 @@ func NewConfig(s *protocol.Spec) Config {
 	uid, gid := s.LogOwner()
 	c := Config{
 		UID: uid, GID: gid, Dir: s.LogDir, backups: s.Backups, trimmed: s.Trimmed, merged: s.Merged,
-		file:    s.Dest == "file" || s.Dest == "both",
-		console: s.Dest == "console" || s.Dest == "both",
+		file:    s.Dest == protocol.ToFile || s.Dest == protocol.ToBoth,
+		console: s.Dest == protocol.ToConsole || s.Dest == protocol.ToBoth,
 	}
-	if s.Mode == "rotate" {
+	if s.Mode == protocol.LogRotate {
 		c.limit = s.LogSize
 	}
 	return c

@@ -23,8 +23,8 @@ func anySpec(t *rapid.T) Spec {
 		Groups: rapid.SliceOfN(rapid.IntRange(0, 1<<32-2), 1, 5).Draw(t, "groups"), User: anyText.Draw(t, "user"),
 		Umask: rapid.IntRange(0, 0o777).Draw(t, "umask"), NoNewPrivs: rapid.Bool().Draw(t, "nnp"),
 		LogDir: "a/b", LogUID: rapid.IntRange(0, 1<<32-2).Draw(t, "loguid"), LogGID: rapid.IntRange(0, 1<<32-2).Draw(t, "loggid"),
-		Dest:    rapid.SampledFrom([]string{"file", "console", "both", "none"}).Draw(t, "dest"),
-		Mode:    rapid.SampledFrom([]string{"standard", "rotate"}).Draw(t, "mode"),
+		Dest:    rapid.SampledFrom([]LogDest{ToFile, ToConsole, ToBoth, ToNone}).Draw(t, "dest"),
+		Mode:    rapid.SampledFrom([]LogMode{LogStandard, LogRotate}).Draw(t, "mode"),
 		LogSize: rapid.Int64Range(1, 1<<62).Draw(t, "size"), Backups: rapid.IntRange(0, 1000).Draw(t, "backups"),
 		Notify: rapid.Bool().Draw(t, "notify"), Trimmed: rapid.Bool().Draw(t, "trimmed"), Merged: rapid.Bool().Draw(t, "merged"), CwdExplicit: rapid.Bool().Draw(t, "cwd explicit"),
 	}
@@ -144,4 +144,21 @@ func FuzzCutFrame(f *testing.F) {
 			t.Fatalf("%q is written back as %q", b[:size], again)
 		}
 	})
+}
+
+// Supervisors and shims of all releases must agree on this encoding.
+func TestRlimitsEncoding(t *testing.T) {
+	const field = "rlimits=7 10 20 4 0 -1\x00"
+	s := Spec{Args: []string{"x"}, Cwd: "/", LogDir: "a", Dest: ToFile, Mode: LogStandard}
+	s.Rlimits = []Rlimit{{Resource: 7, Soft: 10, Hard: 20}, {Resource: 4, Soft: 0, Hard: -1}}
+	encoded := string(s.Append(nil))
+	if !strings.Contains(encoded, field) {
+		t.Fatalf("%q lacks %q", encoded, field)
+	}
+	if decoded, err := DecodeSpec([]byte(encoded)); err != nil || !reflect.DeepEqual(decoded.Rlimits, s.Rlimits) {
+		t.Errorf("got %v, %v; want %v", decoded.Rlimits, err, s.Rlimits)
+	}
+	if _, err := DecodeSpec([]byte(strings.Replace(encoded, field, "rlimits=7 10\x00", 1))); err == nil {
+		t.Error("an incomplete limit was accepted")
+	}
 }

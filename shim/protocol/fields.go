@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"errors"
 	"strconv"
 
 	"github.com/dewarhq/dewar/internal/sys"
@@ -61,6 +62,31 @@ func (f *fieldCodec) list(key string, to *[]int) {
 		f.b = appendInts(f.b, key, *to)
 	} else if f.hasKey(key) {
 		*to, f.err = parseInts((*to)[:0], f.key, f.value)
+	}
+}
+
+// rlimits encodes or decodes resource limits, as a list with three integers for each.
+func (f *fieldCodec) rlimits(key string, to *[]Rlimit) {
+	if f.decoding && !f.hasKey(key) {
+		return
+	}
+	var buf [3 * 16]int // enough for all resources of Linux, so that the shim does not allocate
+	numbers := buf[:0]
+	if !f.decoding {
+		for _, limit := range *to {
+			numbers = append(numbers, limit.Resource, limit.Soft, limit.Hard)
+		}
+		f.b = appendInts(f.b, key, numbers)
+		return
+	}
+	numbers, f.err = parseInts(numbers, f.key, f.value)
+	if len(numbers)%3 != 0 {
+		f.err = errors.New("invalid rlimits: expected triples of resource, soft limit and hard limit")
+		return
+	}
+	*to = (*to)[:0]
+	for i := 0; i < len(numbers); i += 3 {
+		*to = append(*to, Rlimit{Resource: numbers[i], Soft: numbers[i+1], Hard: numbers[i+2]})
 	}
 }
 

@@ -27,12 +27,12 @@ type Spec struct {
 	LogDir  string // of stdout and stderr, relative to the task's directory
 	LogUID  int    // owner of the logs and $NOTIFY_SOCKET, for a command that starts as another user and changes credentials itself; 0 means UID
 	LogGID  int    // 0 means GID
-	Dest    string // file, console, both or none
-	Mode    string // standard or rotate
-	LogSize int64  // maximum bytes per file in rotate mode
-	Backups int    // number of rotated files to keep
-	Trimmed bool   // the supervisor trims the logs, so they must stay under their names
-	Merged  bool   // stderr shares the pipe and the log of stdout
+	Dest    LogDest
+	Mode    LogMode
+	LogSize int64 // maximum bytes per file in rotate mode
+	Backups int   // number of rotated files to keep
+	Trimmed bool  // the supervisor trims the logs, so they must stay under their names
+	Merged  bool  // stderr shares the pipe and the log of stdout
 
 	Notify       bool // give the run a $NOTIFY_SOCKET
 	NotifyShared bool // any user may write to the socket, but only the shim's can reach it on the host
@@ -45,7 +45,7 @@ type Spec struct {
 
 	Group   string   // directory of the v2 cgroup to start in; empty means the shim's cgroup
 	Joins   []string // cgroup.procs files of v1 cgroups to join before any user code runs
-	Rlimits []int    // triples of resource (RLIMIT_*), soft and hard limit; -1 is unlimited. Empty means the shim's limits, with its original RLIMIT_NOFILE
+	Rlimits []Rlimit // empty means the shim's limits, with its original RLIMIT_NOFILE
 	Capped  []int    // resources in Rlimits that are defaults, and are clamped to what the shim may set
 	Nice    int
 	OOMAdj  int // oom_score_adj
@@ -53,7 +53,34 @@ type Spec struct {
 	NiceExplicit   bool // the run fails to start if Nice cannot be set
 	OOMAdjExplicit bool // the run fails to start if OOMAdj cannot be set
 
-	Counts []int // stored for the supervisor; the shim ignores it
+	// OOMBaseline has the OOM counters of the run's cgroups before its start. The supervisor stores
+	// them here for itself, and the shim ignores them.
+	OOMBaseline []int
+}
+
+// LogDest is where the output of a run goes.
+type LogDest string
+
+const (
+	ToFile    LogDest = "file"
+	ToConsole LogDest = "console"
+	ToBoth    LogDest = "both"
+	ToNone    LogDest = "none"
+)
+
+// LogMode is how the size of a log file is limited.
+type LogMode string
+
+const (
+	LogStandard LogMode = "standard" // it is not
+	LogRotate   LogMode = "rotate"   // by Spec.LogSize and Spec.Backups
+)
+
+// Rlimit is a resource limit of setrlimit(2). A limit of -1 means unlimited.
+type Rlimit struct {
+	Resource int // RLIMIT_*
+	Soft     int
+	Hard     int
 }
 
 // LogOwner returns the owner of the logs.
@@ -99,8 +126,8 @@ func (s *Spec) visitFields(f *fieldCodec) {
 	f.text("logdir", &s.LogDir)
 	numberField(f, "log_uid", &s.LogUID)
 	numberField(f, "log_gid", &s.LogGID)
-	f.text("dest", &s.Dest)
-	f.text("mode", &s.Mode)
+	f.text("dest", (*string)(&s.Dest))
+	f.text("mode", (*string)(&s.Mode))
 	numberField(f, "log_size", &s.LogSize)
 	numberField(f, "backups", &s.Backups)
 	f.flag("trimmed", &s.Trimmed)
@@ -118,13 +145,13 @@ func (s *Spec) visitFields(f *fieldCodec) {
 	f.flag("nnp", &s.NoNewPrivs)
 	f.list("groups", &s.Groups)
 	f.text("group", &s.Group)
-	f.list("rlimits", &s.Rlimits)
+	f.rlimits("rlimits", &s.Rlimits)
 	f.list("capped", &s.Capped)
 	numberField(f, "nice", &s.Nice)
 	numberField(f, "oom_score_adj", &s.OOMAdj)
 	f.flag("nice_asked", &s.NiceExplicit)
 	f.flag("oom_asked", &s.OOMAdjExplicit)
-	f.list("counts", &s.Counts)
+	f.list("counts", &s.OOMBaseline)
 }
 
 // DecodeSpec parses and validates the content of a spec file.
@@ -192,15 +219,13 @@ func (s *Spec) Check() error {
 		return errors.New("uid or gid is out of range")
 	case s.Umask < 0 || s.Umask > 0o777:
 		return errors.New("umask must be between 0 and 0777")
-	case s.Dest != "file" && s.Dest != "console" && s.Dest != "both" && s.Dest != "none":
-		return errors.New("invalid dest " + strconv.Quote(s.Dest) + ": expected file, console, both or none")
-	case s.Mode != "standard" && s.Mode != "rotate":
-		return errors.New("invalid mode " + strconv.Quote(s.Mode) + ": expected standard or rotate")
-	case len(s.Rlimits)%3 != 0:
-		return errors.New("invalid rlimits: expected triples of resource, soft limit and hard limit")
+	case s.Dest != ToFile && s.Dest != ToConsole && s.Dest != ToBoth && s.Dest != ToNone:
+		return errors.New("invalid dest " + strconv.Quote(string(s.Dest)) + ": expected file, console, both or none")
+	case s.Mode != LogStandard && s.Mode != LogRotate:
+		return errors.New("invalid mode " + strconv.Quote(string(s.Mode)) + ": expected standard or rotate")
 	case s.Group != "" && s.Group[0] != '/':
 		return errors.New("invalid group " + strconv.Quote(s.Group) + ": expected an absolute path")
-	case s.Mode == "rotate" && (s.LogSize <= 0 || s.Backups < 0):
+	case s.Mode == LogRotate && (s.LogSize <= 0 || s.Backups < 0):
 		return errors.New("mode rotate requires a positive log_size and non-negative backups")
 	}
 	return CheckRelative("logdir", s.LogDir)

@@ -51,8 +51,8 @@ var planPool sync.Pool
 // wraps its errno.
 func Fork(spec *protocol.Spec, secrets [][]byte, in, out int) (*Child, error) {
 	s := *spec
-	s.Dest = "none"
-	s.Mode = "standard"
+	s.Dest = protocol.ToNone
+	s.Mode = protocol.LogStandard
 	s.LogDir = "none"
 	s.Notify = false
 	plan, err := newPlanFor(&s, secrets)

@@ -19,13 +19,12 @@ func (p *Plan) addLimits() error {
 	if len(s.Rlimits) == 0 {
 		p.add(opRequired, stageLimit, syscall.SYS_PRLIMIT64, 0, unix.RLIMIT_NOFILE, uintptr(unsafe.Pointer(&p.fileLimit)), 0)
 	}
-	for i := 0; i+2 < len(s.Rlimits); i += 3 {
-		resource, soft, hard := s.Rlimits[i], s.Rlimits[i+1], s.Rlimits[i+2]
+	for _, limit := range s.Rlimits {
 		var err error
-		if slices.Contains(s.Capped, resource) {
-			err = p.addDefaultLimit(resource, uintptr(soft), uintptr(hard))
+		if slices.Contains(s.Capped, limit.Resource) {
+			err = p.addDefaultLimit(limit.Resource, uintptr(limit.Soft), uintptr(limit.Hard))
 		} else {
-			err = p.addLimit(opRequired, resource, uintptr(soft), uintptr(hard))
+			err = p.addLimit(opRequired, limit.Resource, uintptr(limit.Soft), uintptr(limit.Hard))
 		}
 		if err != nil {
 			return err

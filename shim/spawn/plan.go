@@ -165,7 +165,7 @@ func (p *Plan) emptySpec() protocol.Spec {
 		Joins:       s.Joins[:0],
 		Rlimits:     s.Rlimits[:0],
 		Capped:      s.Capped[:0],
-		Counts:      s.Counts[:0],
+		OOMBaseline: s.OOMBaseline[:0],
 	}
 }
 

@@ -267,7 +267,7 @@ func TestBuildOps(t *testing.T) {
 		{"explicit working directory", func(s *protocol.Spec) { s.UID, s.GID, s.CwdExplicit = 77777, 7, true },
 			strings.Replace(before, "chdir /the/cwd\n", "", 1) + "setgroups 0\nsetresgid 7 7 7\nsetresuid 77777 77777 77777\nprctl 47 4\ncapset\numask 23\nprctl 38 1\nchdir /the/cwd\n" + after + "execve /bin/sh\naccess /bin/sh"},
 		{"with limits", func(s *protocol.Spec) {
-			s.UID, s.GID, s.Rlimits, s.Nice, s.Args = 77777, 7, []int{7, 10, 20, 4, 0, -1}, 3, []string{"/x"}
+			s.UID, s.GID, s.Rlimits, s.Nice, s.Args = 77777, 7, []protocol.Rlimit{{Resource: 7, Soft: 10, Hard: 20}, {Resource: 4, Soft: 0, Hard: -1}}, 3, []string{"/x"}
 		},
 			strings.Replace(before, "prlimit\nsetpriority 0 0 0", "prlimit\nprlimit\nsetpriority 0 0 3", 1) +
 				"setgroups 0\nsetresgid 7 7 7\nsetresuid 77777 77777 77777\nprctl 47 4\ncapset\numask 23\nprctl 38 1\n" + after + "execve /x\naccess /x"},
