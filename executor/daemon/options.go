@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"errors"
-	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/dewarhq/dewar/executor/announce"
@@ -65,42 +63,61 @@ type section struct {
 
 func sections() []section {
 	return []section{
-		{"All tasks (Mesos and dewar run)", commonOptions(), false},
-		{"Defaults for Mesos tasks", taskOptions(), false},
-		{"Service discovery in ZooKeeper", announceOptions(), false},
-		{"Host", []option{
-			{"hostname", "NAME", "", "host name used in templates (default: the agent's host name)", stringOption(func(s *settings) *string { return &s.hostname })},
-			{"libexec", "DIR", "", "directory containing dewar-shim (default: found relative to this program, or under /usr)", stringOption(func(s *settings) *string { return &s.libexec })},
-			{"json", "", "", "use JSON instead of protobuf to talk to the agent, for debugging", boolOption(func(s *settings) *bool { return &s.json })},
-		}, false},
-		{"Configuration file", []option{
-			{"config", "FILE", config.TaskDefaultsFile, "settings file; its keys are the flag names without --", stringOption(func(s *settings) *string { return &s.config })},
-		}, true},
-		{"Other actions", []option{
-			{"check-config", "", "", "print the errors in the settings file, and exit with status 100 if there are any", boolOption(func(s *settings) *bool { return &s.checkConfig })},
-			{"can-take", "DIR", "", "exit with status 0 if this binary can take over the task in DIR", stringOption(func(s *settings) *string { return &s.takeoverDir })},
-			{"shim-protocol", "N", "1", "protocol version of the task's shim, for --can-take", intOption(func(s *settings) *int { return &s.protocol })},
-			{"version", "", "", "print the version", boolOption(func(s *settings) *bool { return &s.printVersion })},
-			{"manual", "", "", "print this help as JSON", boolOption(func(s *settings) *bool { return &s.manual })},
-			{"help", "", "", "print this help", boolOption(func(s *settings) *bool { return &s.help })},
-		}, true},
+		{title: "All tasks (Mesos and dewar run)", options: commonOptions()},
+		{title: "Defaults for Mesos tasks", options: taskOptions()},
+		{title: "Service discovery in ZooKeeper", options: announceOptions()},
+		{title: "Host", options: hostOptions()},
+		{title: "Configuration file", options: configOptions(), flagsOnly: true},
+		{title: "Other actions", options: actionOptions(), flagsOnly: true},
 	}
 }
 
 func commonOptions() []option {
 	return []option{
-		{"path", "DIRS", sandbox.DefaultPath, "PATH for tasks", stringOption(func(s *settings) *string { return &s.path })},
-		{"secrets", "DIR", sandbox.DefaultSecretsDir, "directory containing task secrets", stringOption(func(s *settings) *string { return &s.secrets })},
-		{"notify-command", "COMMAND", "", "command to run with /bin/bash -c when a task fails, enters a crash loop or recovers", stringOption(func(s *settings) *string { return &s.notify.Command })},
-		{"notify-url", "URL", "", "URL to POST to when a task fails, enters a crash loop or recovers", func(s *settings, v string) error {
-			s.notify.URL = v
-			if v == "" {
-				return nil
-			}
-			return task.CheckURL(v)
-		}},
-		{"max-snooze", "DURATION", control.MaxSnooze.String(), "maximum time for which health checks can be snoozed", durationOption(func(s *settings) *task.Duration { return &s.maxSnooze })},
-		{"hide-task-limits", "", "", "enforce a task's ram and cpu_hard without showing them to runtimes such as the JVM", boolOption(func(s *settings) *bool { return &s.hideTaskLimits })},
+		{
+			name:         "path",
+			placeholder:  "DIRS",
+			defaultValue: sandbox.DefaultPath,
+			help:         "PATH for tasks",
+			set:          stringOption(func(s *settings) *string { return &s.path }),
+		},
+		{
+			name:         "secrets",
+			placeholder:  "DIR",
+			defaultValue: sandbox.DefaultSecretsDir,
+			help:         "directory containing task secrets",
+			set:          stringOption(func(s *settings) *string { return &s.secrets }),
+		},
+		{
+			name:        "notify-command",
+			placeholder: "COMMAND",
+			help:        "command to run with /bin/bash -c when a task fails, enters a crash loop or recovers",
+			set:         stringOption(func(s *settings) *string { return &s.notify.Command }),
+		},
+		{
+			name:        "notify-url",
+			placeholder: "URL",
+			help:        "URL to POST to when a task fails, enters a crash loop or recovers",
+			set: func(s *settings, v string) error {
+				s.notify.URL = v
+				if v == "" {
+					return nil
+				}
+				return task.CheckURL(v)
+			},
+		},
+		{
+			name:         "max-snooze",
+			placeholder:  "DURATION",
+			defaultValue: control.MaxSnooze.String(),
+			help:         "maximum time for which health checks can be snoozed",
+			set:          durationOption(func(s *settings) *task.Duration { return &s.maxSnooze }),
+		},
+		{
+			name: "hide-task-limits",
+			help: "enforce a task's ram and cpu_hard without showing them to runtimes such as the JVM",
+			set:  boolOption(func(s *settings) *bool { return &s.hideTaskLimits }),
+		},
 	}
 }
 
@@ -113,80 +130,175 @@ func taskOptions() []option {
 	}
 	defaults := task.DefaultLogger()
 	return []option{
-		{"preserve-env", "", "", "pass the executor's environment to task processes", boolOption(func(s *settings) *bool { return &s.defaults.PreserveEnv })},
-		{"execute-as-user", "USER", "", "user that tasks run as (default: the job's role)", stringOption(func(s *settings) *string { return &s.defaults.User })},
-		{"stop-timeout", "DURATION", "60s", "minimum grace period for stopping a task; 3s for a Mesos command task", durationOption(func(s *settings) *task.Duration { return &s.defaults.Grace })},
-		{"logger-destination", "DEST", string(defaults.Destination), "where process output goes: file, console, both or none", func(s *settings, v string) error {
-			return oneOf(&logger(s).Destination, v, task.ToFile, task.ToConsole, task.ToBoth, task.ToNone)
-		}},
-		{"logger-mode", "MODE", string(defaults.Mode), "standard or rotate; an explicit standard never trims logs to fit disk", func(s *settings, v string) error {
-			s.defaults.KeepLogs = task.LogMode(v) == task.LogStandard
-			return oneOf(&logger(s).Mode, v, task.LogStandard, task.LogRotate)
-		}},
-		{"logger-size", "SIZE", defaults.Rotate.LogSize.String(), "maximum size of a log file in rotate mode", func(s *settings, v string) (err error) {
-			size, err := task.ParseSize(v)
-			if err == nil && size <= 0 {
-				err = errors.New("expected a positive size")
-			}
-			logger(s).Rotate.LogSize = size
-			return err
-		}},
-		{"logger-backups", "N", strconv.Itoa(defaults.Rotate.Backups), "number of old log files to keep in rotate mode", intOption(func(s *settings) *int { return &logger(s).Rotate.Backups })},
+		{
+			name: "preserve-env",
+			help: "pass the executor's environment to task processes",
+			set:  boolOption(func(s *settings) *bool { return &s.defaults.PreserveEnv }),
+		},
+		{
+			name:        "execute-as-user",
+			placeholder: "USER",
+			help:        "user that tasks run as (default: the job's role)",
+			set:         stringOption(func(s *settings) *string { return &s.defaults.User }),
+		},
+		{
+			name:         "stop-timeout",
+			placeholder:  "DURATION",
+			defaultValue: "60s",
+			help:         "minimum grace period for stopping a task; 3s for a Mesos command task",
+			set:          durationOption(func(s *settings) *task.Duration { return &s.defaults.Grace }),
+		},
+		{
+			name:         "logger-destination",
+			placeholder:  "DEST",
+			defaultValue: string(defaults.Destination),
+			help:         "where process output goes: file, console, both or none",
+			set: func(s *settings, v string) error {
+				return oneOf(&logger(s).Destination, v, task.ToFile, task.ToConsole, task.ToBoth, task.ToNone)
+			},
+		},
+		{
+			name:         "logger-mode",
+			placeholder:  "MODE",
+			defaultValue: string(defaults.Mode),
+			help:         "standard or rotate; an explicit standard never trims logs to fit disk",
+			set: func(s *settings, v string) error {
+				s.defaults.KeepLogs = task.LogMode(v) == task.LogStandard
+				return oneOf(&logger(s).Mode, v, task.LogStandard, task.LogRotate)
+			},
+		},
+		{
+			name:         "logger-size",
+			placeholder:  "SIZE",
+			defaultValue: defaults.Rotate.LogSize.String(),
+			help:         "maximum size of a log file in rotate mode",
+			set: func(s *settings, v string) (err error) {
+				size, err := task.ParseSize(v)
+				if err == nil && size <= 0 {
+					err = errors.New("expected a positive size")
+				}
+				logger(s).Rotate.LogSize = size
+				return err
+			},
+		},
+		{
+			name:         "logger-backups",
+			placeholder:  "N",
+			defaultValue: strconv.Itoa(defaults.Rotate.Backups),
+			help:         "number of old log files to keep in rotate mode",
+			set:          intOption(func(s *settings) *int { return &logger(s).Rotate.Backups }),
+		},
 	}
 }
 
 func announceOptions() []option {
 	return []option{
-		{"announcer-ensemble", "HOST:PORT,…", "", "ZooKeeper servers; if unset, tasks are not announced", stringOption(func(s *settings) *string { return &s.announce.Ensemble })},
-		{"announcer-serverset-path", "PATH", "/aurora", "root path of the ServerSets", stringOption(func(s *settings) *string { return &s.announce.Root })},
-		{"announcer-allow-custom-serverset-path", "", "", "allow tasks to choose their own path with zk_path", boolOption(func(s *settings) *bool { return &s.announce.CustomPath })},
-		{"announcer-hostname", "NAME", "", "host name to announce (default: --hostname)", stringOption(func(s *settings) *string { return &s.announce.Hostname })},
-		{"announcer-zookeeper-auth-config", "FILE", "", "JSON file containing ZooKeeper credentials and ACLs", stringOption(func(s *settings) *string { return &s.announce.AuthFile })},
-		{"announce-early", "", "", "announce a task when it starts, as Aurora does, instead of when it is healthy", boolOption(func(s *settings) *bool { return &s.announce.Early })},
+		{
+			name:        "announcer-ensemble",
+			placeholder: "HOST:PORT,…",
+			help:        "ZooKeeper servers; if unset, tasks are not announced",
+			set:         stringOption(func(s *settings) *string { return &s.announce.Ensemble }),
+		},
+		{
+			name:         "announcer-serverset-path",
+			placeholder:  "PATH",
+			defaultValue: "/aurora",
+			help:         "root path of the ServerSets",
+			set:          stringOption(func(s *settings) *string { return &s.announce.Root }),
+		},
+		{
+			name: "announcer-allow-custom-serverset-path",
+			help: "allow tasks to choose their own path with zk_path",
+			set:  boolOption(func(s *settings) *bool { return &s.announce.CustomPath }),
+		},
+		{
+			name:        "announcer-hostname",
+			placeholder: "NAME",
+			help:        "host name to announce (default: --hostname)",
+			set:         stringOption(func(s *settings) *string { return &s.announce.Hostname }),
+		},
+		{
+			name:        "announcer-zookeeper-auth-config",
+			placeholder: "FILE",
+			help:        "JSON file containing ZooKeeper credentials and ACLs",
+			set:         stringOption(func(s *settings) *string { return &s.announce.AuthFile }),
+		},
+		{
+			name: "announce-early",
+			help: "announce a task when it starts, as Aurora does, instead of when it is healthy",
+			set:  boolOption(func(s *settings) *bool { return &s.announce.Early }),
+		},
 	}
 }
 
-func stringOption(field func(*settings) *string) func(*settings, string) error {
-	return func(s *settings, v string) error { *field(s) = v; return nil }
-}
-
-func boolOption(field func(*settings) *bool) func(*settings, string) error {
-	return func(s *settings, v string) error {
-		enabled, err := strconv.ParseBool(v)
-		if err != nil {
-			return errors.New("expected true or false")
-		}
-		*field(s) = enabled
-		return nil
+func hostOptions() []option {
+	return []option{
+		{
+			name:        "hostname",
+			placeholder: "NAME",
+			help:        "host name used in templates (default: the agent's host name)",
+			set:         stringOption(func(s *settings) *string { return &s.hostname }),
+		},
+		{
+			name:        "libexec",
+			placeholder: "DIR",
+			help:        "directory containing dewar-shim (default: found relative to this program, or under /usr)",
+			set:         stringOption(func(s *settings) *string { return &s.libexec }),
+		},
+		{
+			name: "json",
+			help: "use JSON instead of protobuf to talk to the agent, for debugging",
+			set:  boolOption(func(s *settings) *bool { return &s.json }),
+		},
 	}
 }
 
-func intOption(field func(*settings) *int) func(*settings, string) error {
-	return func(s *settings, v string) error {
-		n, err := strconv.Atoi(v)
-		if err != nil || n < 0 {
-			return errors.New("expected a non-negative integer")
-		}
-		*field(s) = n
-		return nil
+func configOptions() []option {
+	return []option{
+		{
+			name:         "config",
+			placeholder:  "FILE",
+			defaultValue: config.TaskDefaultsFile,
+			help:         "settings file; its keys are the flag names without --",
+			set:          stringOption(func(s *settings) *string { return &s.config }),
+		},
 	}
 }
 
-func durationOption(field func(*settings) *task.Duration) func(*settings, string) error {
-	return func(s *settings, v string) error {
-		d, err := task.ParseDuration(v)
-		if err != nil || d <= 0 {
-			return errors.New("expected a positive duration (example: 90s)")
-		}
-		*field(s) = d
-		return nil
+func actionOptions() []option {
+	return []option{
+		{
+			name: "check-config",
+			help: "print the errors in the settings file, and exit with status 100 if there are any",
+			set:  boolOption(func(s *settings) *bool { return &s.checkConfig }),
+		},
+		{
+			name:        "can-take",
+			placeholder: "DIR",
+			help:        "exit with status 0 if this binary can take over the task in DIR",
+			set:         stringOption(func(s *settings) *string { return &s.takeoverDir }),
+		},
+		{
+			name:         "shim-protocol",
+			placeholder:  "N",
+			defaultValue: "1",
+			help:         "protocol version of the task's shim, for --can-take",
+			set:          intOption(func(s *settings) *int { return &s.protocol }),
+		},
+		{
+			name: "version",
+			help: "print the version",
+			set:  boolOption(func(s *settings) *bool { return &s.printVersion }),
+		},
+		{
+			name: "manual",
+			help: "print this help as JSON",
+			set:  boolOption(func(s *settings) *bool { return &s.manual }),
+		},
+		{
+			name: "help",
+			help: "print this help",
+			set:  boolOption(func(s *settings) *bool { return &s.help }),
+		},
 	}
-}
-
-func oneOf[T ~string](field *T, v string, allowed ...T) error {
-	if !slices.Contains(allowed, T(v)) {
-		return fmt.Errorf("expected one of %v", allowed)
-	}
-	*field = T(v)
-	return nil
 }
