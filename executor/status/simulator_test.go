@@ -189,26 +189,26 @@ func (s *simulator) probe(c transcript.Command) {
 	}
 }
 
-// formatStatus formats a status as one line.
+// formatStatus formats a status: its state and reason, and then one indented line for each other field.
 func formatStatus(s *mesos.TaskStatus) string {
-	line := s.State.String()
+	lines := []string{s.State.String()}
 	if s.Reason != nil {
-		line += " " + s.Reason.String()
+		lines[0] += " " + s.Reason.String()
 	}
 	if s.Healthy != nil {
-		line += fmt.Sprintf(" healthy=%v", *s.Healthy)
+		lines = append(lines, fmt.Sprintf("healthy=%v", *s.Healthy))
 	}
 	if s.CheckStatus != nil {
-		line += " check=" + string(must(json.Marshal(s.CheckStatus)))
+		lines = append(lines, "check="+string(must(json.Marshal(s.CheckStatus))))
 	}
 	for _, l := range s.Labels.GetLabels() {
-		line += " " + l.Key + "=" + l.GetValue()
+		lines = append(lines, l.Key+"="+l.GetValue())
 	}
 	for _, r := range s.Limitation.GetResources() {
-		line += fmt.Sprintf(" limitation=%s:%v", r.Name, r.Scalar.Value)
+		lines = append(lines, fmt.Sprintf("limitation=%s:%v", r.Name, r.Scalar.Value))
 	}
 	if s.Message != nil {
-		line += ": " + *s.Message
+		lines = append(lines, "message="+*s.Message)
 	}
-	return line
+	return strings.Join(lines, "\n        ")
 }
