@@ -75,7 +75,8 @@ func (e *executor) adoptTask(ctx context.Context) {
 }
 
 // replaceCorrupt replaces a corrupt session file with a new one, and keeps the corrupt one
-// under another name. If the process is killed at any point, one of the two is in place.
+// under another name. If the process is killed at any point, one of the two is in place. Records
+// of a later release do not prevent this, although they are lost with the rest.
 func (e *executor) replaceCorrupt(path string) (*journal.Journal, error) {
 	e.session.ForgetLastStatus()
 	// Not safefile.Replace: package journal writes the file, and the old one is kept.

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/dewarhq/dewar/executor/session"
+	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -55,5 +57,28 @@ func TestCompaction(t *testing.T) {
 	replayed := newSessionReader(t, dir)
 	if diff := cmp.Diff(b.session.State(), replayed.session.State(), cmpopts.IgnoreUnexported(session.Update{}), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("replayed state mismatch (-want +got):\n%s", diff)
+	}
+}
+
+// After a downgrade, a session file may have records of a later release. They keep the file from being
+// compacted, but not from being replaced if it is corrupt.
+func TestCorruptSessionOfLaterRelease(t *testing.T) {
+	dir := t.TempDir()
+	e := newSessionReader(t, dir)
+	at := machine.Instant{Boot: 1, Wall: 1}
+	e.writeRecords(at, []session.Record{session.Started{BootID: "b"}, session.Launched{Task: "t1"}, session.Unknown{Type: "later"}})
+	if _, err := newSessionReader(t, dir).snapshot(); err == nil {
+		t.Fatal("a snapshot would drop the record of a later release")
+	}
+	if err := e.journal.Append(journal.Ordinary, []byte("corrupt")); err != nil {
+		t.Fatal(err)
+	}
+	for _, reader := range []string{"first", "next"} {
+		if launched := newSessionReader(t, dir).session.State().Task; launched == nil || launched.ID != "t1" {
+			t.Errorf("the %s executor has the task %+v, want t1", reader, launched)
+		}
+	}
+	if _, err := os.Stat(task.Dir(dir).Session() + ".damaged"); err != nil {
+		t.Errorf("the corrupt file was not kept: %v", err)
 	}
 }
