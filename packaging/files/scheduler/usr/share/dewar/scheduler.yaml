@@ -72,7 +72,7 @@
 #raft-multiplier: 1
 
 # do not upgrade the log beyond format N, so that an older release can still read it
-#max-log-format: 10
+#max-log-format: 11
 
 # serve the API and the web UI on ADDR
 #listen: 127.0.0.1:8081
