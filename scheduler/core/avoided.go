@@ -72,19 +72,20 @@ const (
 // allJobs is the penalty of an agent that all jobs avoid.
 func (l *Leader) penalty(now time.Time, t *Task, allJobs int) func(agent string) int {
 	s, inst := l.state, l.state.Instances[t.Slot()]
-	if inst.Avoid == "" && len(inst.FailedOn)+len(l.avoided.byJob[t.Job]) == 0 && !now.Before(l.avoided.until) {
+	previous := s.failureHistoryOf(t).Avoid
+	if previous == "" && len(inst.FailedOn)+len(l.avoided.byJob[t.Job]) == 0 && !now.Before(l.avoided.until) {
 		return nil
 	}
 	// A retry avoids the instance's earlier failures even if they have expired, so that it tries
 	// every other agent first.
-	isRetry := inst.Avoid != "" || s.Jobs[t.Job].isMoving(t.Instance)
+	isRetry := previous != "" || s.Jobs[t.Job].isMoving(t.Instance)
 	isBatch := !s.Config(t).Job.Service
 	avoidedByUpdate := l.avoidedByUpdate(now, t)
 	return func(id string) (penalty int) {
 		f, failed := s.failuresOn(id, t.Job)
 		inForce := failed != nil && now.Before(f.Until)
 		switch {
-		case id == inst.Avoid:
+		case id == previous:
 			penalty = jobPenalty + int(t.Number)
 		case failed != nil && failed.Instance == t.Instance && (inForce || isRetry):
 			penalty = jobPenalty + int(failed.Number)
@@ -145,7 +146,7 @@ func (l *Leader) shunnedAgents(now time.Time, t *Task) map[string]time.Time {
 	}
 	s := l.state
 	shunned := map[string]time.Time{}
-	previous, isService := s.Instances[t.Slot()].Avoid, s.Config(t).Job.Service
+	previous, isService := s.failureHistoryOf(t).Avoid, s.Config(t).Job.Service
 	for id := range l.avoided.byJob[t.Job] {
 		if s.copyAgent(id).EarmarkedFor == t.Job { // otherwise its victims would have been stopped in vain
 			continue

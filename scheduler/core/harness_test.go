@@ -310,18 +310,27 @@ func (h *harness) show() {
 // taskID returns the id of the task with a number, such as #7. Any other text is returned as
 // it is.
 func (h *harness) taskID(name string) string {
-	for id, t := range h.known {
-		if fmt.Sprintf("#%d", t.Number) == name {
+	for id := range h.known {
+		if h.taskName(id) == name {
 			return id
 		}
 	}
 	return name
 }
 
+// taskName returns the current number of a known task, such as #7.
+func (h *harness) taskName(id string) string {
+	number := h.known[id].Number
+	if t := h.s.Tasks[id]; t != nil { // see newOldTask
+		number = t.Number
+	}
+	return fmt.Sprintf("#%d", number)
+}
+
 // replaceTaskIDs replaces the ids of tasks by their numbers.
 func (h *harness) replaceTaskIDs(text string) string {
-	for id, t := range h.known {
-		text = strings.ReplaceAll(text, id, fmt.Sprintf("#%d", t.Number))
+	for id := range h.known {
+		text = strings.ReplaceAll(text, id, h.taskName(id))
 	}
 	return text
 }

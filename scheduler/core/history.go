@@ -122,7 +122,11 @@ func (ap *applier) pruneConfigs(key Key) {
 	}
 	if job.Newest > 0 { // otherwise no instance overrides the revision
 		for i := 0; i < job.Size && len(unused) > 0; i++ {
-			delete(unused, ap.Instances[Slot{key, i}].Revision)
+			inst := ap.Instances[Slot{key, i}]
+			delete(unused, inst.Revision)
+			if inst.Fallback != nil {
+				delete(unused, inst.Fallback.Revision)
+			}
 		}
 	}
 	pruned := *job

@@ -90,3 +90,18 @@ func TestUpdateOfDormantCronJob(t *testing.T) {
 		}
 	}
 }
+
+// Ten later revisions and the expiry of its last task leave only the Fallback to refer to a revision.
+func TestRevisionOfFallbackIsKept(t *testing.T) {
+	h := newHarness()
+	h.transcribe("create www/prod/web 2 service\nstart")
+	h.transcribe("update www/prod/web 2 only=0 cpu=2\nkilled #1\nstart")
+	h.transcribe("update www/prod/web 2 only=0 cpu=3 readiness overlap watch=100h\nstart\nabort www/prod/web\nfailed #3")
+	for i := range RetainedRevisions {
+		h.transcribe(fmt.Sprintf("update www/prod/web 2 only=1 cpu=%d\nabort www/prod/web", 4+i))
+	}
+	h.transcribe("after 49h\nhealth #4 checks=fail")
+	if old := h.s.predecessor(Slot{"www/prod/web", 0}); old == nil || old.Revision != 2 || h.s.Config(old) == nil {
+		t.Errorf("got the old task %+v, want one with the configuration of revision 2", old)
+	}
+}

@@ -17,6 +17,9 @@ func (s *State) checkReferences() error {
 			if j.Configs[j.revisionOf(inst)] == nil {
 				return fmt.Errorf("instance %s refers to missing revision %d", Slot{key, i}, inst.Revision)
 			}
+			if inst.Fallback != nil && j.Configs[inst.Fallback.Revision] == nil {
+				return fmt.Errorf("the overlap of instance %s refers to missing revision %d", Slot{key, i}, inst.Fallback.Revision)
+			}
 		}
 		if u := j.Update; u != nil && (j.Configs[u.Revision] == nil || u.Next > len(u.Order)) {
 			return fmt.Errorf("the update of job %s refers to a missing revision or instance", key)
@@ -95,6 +98,10 @@ func (s *State) checkInstance(slot Slot) error {
 		return fmt.Errorf("instance %s is held outside the overlap of an update", slot)
 	case s.lacksOldTask(slot, active):
 		return fmt.Errorf("instance %s is held without a task of its old revision", slot)
+	case inst.Fallback != nil && (!inst.Overlap || inst.Held):
+		return fmt.Errorf("instance %s has a fallback outside an overlap", slot)
+	case s.lacksFallbackTask(inst, active):
+		return fmt.Errorf("instance %s has neither a new task that serves nor an old one", slot)
 	case wanted > inst.maxWantedTasks():
 		return fmt.Errorf("instance %s (desired state %q) has %d tasks that are not being killed", slot, inst.Wanted, wanted)
 	}

@@ -29,7 +29,7 @@ func (s *State) IdleOf(j *Job) []bool {
 // hasNoFailures reports whether an instance with the newest task t has had no restart and no
 // failure since it was started.
 func (s *State) hasNoFailures(inst *Instance, t *Task) bool {
-	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && ancestor.Number >= inst.First {
+	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && !inst.PrecedesStart(ancestor) {
 		return false
 	}
 	if t.Health != nil && (t.Health.Restarts > 0 || t.Health.LastFailure.Process != "") {

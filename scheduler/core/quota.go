@@ -163,8 +163,8 @@ func (s *State) chargedQuota(job *Job, started map[Slot]bool) (sum Amount) {
 		// also count the instance's own.
 		if inst := s.Instances[slot]; s.Format >= pacedFormat && i < job.Size && inst != nil && inst.Wanted == Runs {
 			own := usage(job.revisionOf(inst))
-			if old := s.leftoverPredecessor(job, slot); old != nil && (u == nil || !changes(i)) {
-				own = own.plus(usage(old.Revision))
+			if old := s.leftoverRevision(job, slot); old > 0 && (u == nil || !changes(i)) {
+				own = own.plus(usage(old))
 			}
 			instanceUsage = instanceUsage.max(own)
 		}

@@ -213,6 +213,7 @@ func (ap *applier) kill(k *Killed) *RejectedError {
 	for _, slot := range slots {
 		inst := *ap.Instances[slot]
 		inst.Wanted = Stopped
+		inst.Fallback = nil
 		ap.Instances[slot] = &inst
 		ap.killTasks(ap.ActiveTasksOf(slot), ap.describeAction("killed", k.Reason))
 		ap.touched = append(ap.touched, slot)

@@ -165,11 +165,12 @@ func (ap *applier) beginUnpacedRestart(job *Job, slots []Slot, rolling *Rolling)
 }
 
 // restartInstance replaces the task of an instance by a new one. A PENDING task is kept, because it
-// has not been launched yet.
+// has not been launched yet, unless it has the old revision of an overlap.
 func (ap *applier) restartInstance(slot Slot, reason string) {
-	ap.startInstance(slot, ap.Instances[slot].Revision)
+	before := ap.Instances[slot]
+	ap.startInstance(slot, before.Revision)
 	for _, t := range ap.ActiveTasksOf(slot) {
-		if t.Status == TaskPending {
+		if t.Status == TaskPending && !before.isFallbackTask(t) {
 			inst := *ap.Instances[slot]
 			inst.First = t.Number
 			ap.Instances[slot] = &inst

@@ -22,8 +22,8 @@ var notLaunchedReasons = []string{"REASON_INVALID_OFFERS", "REASON_RECONCILIATIO
 // handleTaskExit updates an instance after its task t has exited: its backoff, the agent it
 // avoids, and whether it is done. previous is the status of t before the exit. A requested kill
 // is not a failure, and the exit of a replaced task changes nothing, with two exceptions: when
-// any task of a non-service job succeeds, its instance is done, and the old task of a held instance
-// has a backoff too.
+// any task of a non-service job succeeds, its instance is done, and the old task of a hold or of
+// an update's overlap has a backoff too.
 func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	if ap.Instances[t.Slot()] == nil {
 		return
@@ -45,6 +45,8 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 		ap.recordSuccess(t)
 	case ap.isOldTaskOfHold(t) && previous.Active() && isUnrequested:
 		ap.recordHeldExit(&inst, t, previous, r)
+	case inst.isFallbackTask(t) && previous.Active():
+		ap.recordFallbackExit(&inst, t, previous, r, isUnrequested)
 	case t.ID != inst.Task || !previous.Active():
 		return
 	default:

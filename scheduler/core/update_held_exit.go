@@ -55,24 +55,33 @@ func (s *State) lacksOldTask(slot Slot, active []*Task) bool {
 // the pending one.
 func (ap *applier) replaceHeldTask(job *Job, pending *Task) {
 	slot := pending.Slot()
+	ap.queueTask(ap.newOldTask(job, pending, job.Update.previousRevision(slot.Instance), pending.Ancestor))
+
 	inst := *ap.Instances[slot]
-	old := ap.newTask(job, slot, job.Update.previousRevision(slot.Instance), pending.Ancestor)
-	if last := ap.Tasks[old.Ancestor]; last != nil && last.KillReason == "" {
+	inst.After = time.Time{} // the old task has that deadline now, and it must not extend start_timeout
+	ap.Instances[slot] = &inst
+}
+
+// newOldTask is newTask for the predecessor of next, which it renumbers. If both have the same ancestor, the result
+// also comes between them.
+func (ap *applier) newOldTask(job *Job, next *Task, revision int, ancestor string) *Task {
+	slot := next.Slot()
+	old := ap.newTask(job, slot, revision, ancestor)
+	if last := ap.Tasks[ancestor]; last != nil && last.KillReason == "" {
 		old.setHealing(Healing{Hold: last.healing().Hold})
 	}
 
 	ap.TasksCreated++
-	renumbered := *pending
+	renumbered := *next
 	renumbered.Number = ap.TasksCreated
-	renumbered.Ancestor = old.ID
+	if next.Ancestor == ancestor {
+		renumbered.Ancestor = old.ID
+	}
+	inst := *ap.Instances[slot]
 	inst.First = renumbered.Number
 	ap.Instances[slot] = &inst
 	ap.putTask(renumbered.ID, &renumbered)
-	ap.queueTask(old)
-
-	started := inst
-	started.After = time.Time{} // the old task has that deadline now, and it must not extend start_timeout
-	ap.Instances[slot] = &started
+	return old
 }
 
 // touchHolds lets settle replace the old tasks that have exited under the rules of an earlier format.

@@ -234,7 +234,11 @@ func (is InstanceStorage) configs() []*Config {
 		configs = append(configs, s.Config(t))
 	}
 	if job := s.Jobs[is.slot.Job]; job != nil && i < job.Size && !s.IsDormant(job) {
-		configs = append(configs, job.Configs[job.revisionOf(s.Instances[is.slot])])
+		inst := s.Instances[is.slot]
+		configs = append(configs, job.Configs[job.revisionOf(inst)])
+		if inst.Fallback != nil {
+			configs = append(configs, job.Configs[inst.Fallback.Revision])
+		}
 		if u := job.Update; u != nil && slices.Contains(u.Order, i) {
 			configs = append(configs, job.Configs[u.Revision], job.Configs[u.previousRevision(i)])
 		}

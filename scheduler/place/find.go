@@ -10,11 +10,8 @@ import (
 // running. It returns false if the task fits nowhere, or should wait for another offer
 // (Fit.Postponed). The slices and maps of n must not be modified afterward.
 func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
-	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid, penalty: n.Penalty}
-	if n.Earmarked != nil {
-		s.earmarks = &Need{Earmarked: n.Earmarked, FixedPorts: n.FixedPorts}
-	}
-	s.request.checkClasses(p)
+	s := p.newSearch(now, &n)
+	s.penalty = n.Penalty
 	s.run()
 	// The first run accepted only agents without a penalty. It has seen every agent that fits, so
 	// one more run with the lowest penalty among them succeeds.
@@ -34,14 +31,23 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	return fit, true
 }
 
-// Fits reports whether a task fits on the current offers, regardless of n.Earmarked, n.Penalty and
+// Fits reports whether a task fits on the current offers, regardless of n.Penalty and
 // n.Awaited. It deducts nothing, but uses random numbers and may rebuild the index, so it can
 // change later placements.
 func (p *OfferPool) Fits(now time.Time, n Need) bool {
-	s := &search{pool: p, now: now, request: p.requestFor(now, &n), agent: n.Agent, avoid: n.Avoid}
-	s.request.checkClasses(p)
+	s := p.newSearch(now, &n)
 	s.run()
 	return s.capacity != nil
+}
+
+// newSearch returns a search that ignores penalties.
+func (p *OfferPool) newSearch(now time.Time, n *Need) search {
+	s := search{pool: p, now: now, request: p.requestFor(now, n), agent: n.Agent, avoid: n.Avoid}
+	if n.Earmarked != nil {
+		s.earmarks = &Need{Earmarked: n.Earmarked, FixedPorts: n.FixedPorts}
+	}
+	s.request.checkClasses(p)
+	return s
 }
 
 // fewestAwaitedSiblings returns the lowest number of siblings on an eligible host whose offer is

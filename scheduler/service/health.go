@@ -21,8 +21,8 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 		h.PendingRestarts = max(0, newest.Health.Failures-newest.Health.Restarts)
 	}
 	for t := newest; t != nil; t = s.Tasks[t.Ancestor] {
-		if t != newest && t.Number < inst.First {
-			break // from before the instance was last started or updated
+		if t != newest && inst.PrecedesStart(t) {
+			break
 		}
 		if t != newest && (t.Status == core.TaskFailed || t.Status == core.TaskFinished) {
 			h.Restarts++

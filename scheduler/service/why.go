@@ -148,6 +148,10 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 		cause.Message = fmt.Sprintf("old task%s: %s", hostSuffix(old), cause.Message)
 		causes = append(causes, cause)
 	}
+	if old := v.older[i]; inst.Fallback != nil && !t.Listed() && isStarting(old) {
+		causes = append(causes, core.Causef(v1.CauseOverlap, "the old task is being replaced, because the new one does not serve yet: revision %d is %s%s",
+			old.Revision, StatusHeading(old.Status, old.Host), statusDetail(old)))
+	}
 	causes = append(causes, listHistory(st, inst, t, ancestors)...)
 	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) {
 		if n := len(c.Job.Task.Artifacts); n > 0 {
@@ -398,3 +402,6 @@ func hostSuffix(t *core.Task) string {
 func isBeingFetched(t *core.Task) bool {
 	return t.Status == core.TaskStarting && t.Health != nil && t.Health.HasCause(health.CauseStarting)
 }
+
+// isStarting reports whether a task, which may be nil, is wanted and has yet to run.
+func isStarting(t *core.Task) bool { return t != nil && t.Ran.IsZero() && t.KillReason == "" }

@@ -65,9 +65,8 @@ func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 				if cause == "size" {
 					f.Dewar("job", "update", f.JobFile("web", "service: true, instances: 2, update_config: {overlap: true}, "+taskOf("cpu: 9", "cmdline: serve")))
 					time.Sleep(time.Second)
-					f.Tasks(web)[0].Exit(1) // the update does not stop it
-					time.Sleep(time.Second)
-					f.Dewar("update", "abort", web) // an update keeps the capacity for its rollback
+					f.Dewar("update", "abort", web)     // an update keeps the capacity for its rollback
+					f.Dewar("job", "restart", web+"/0") // this gives up the old revision
 				}
 				for i := 0; cause == "backoff" && i < 4; i++ {
 					f.awaitRunning(web, 2)[0].Exit(1)

@@ -46,7 +46,7 @@ const (
 const (
 	CauseSLAPolicy           = "sla_policy"           // the sla_policy delays a drain, an update or a restart
 	CauseCoordinator         = "coordinator"          // the SLA coordinator has not allowed the task to stop
-	CauseOverlap             = "overlap"              // a drain or a restart is waiting for the instance's new task to pass its watch
+	CauseOverlap             = "overlap"              // a drain or a restart is waiting for the instance's new task to pass its watch, or its old task is being replaced
 	CauseUpdateFirst         = "update_first"         // an instance that is being updated or restarted gets a host first
 	CauseUnknownInstances    = "unknown_instances"    // an update or a restart is waiting because instances are unreachable or unconfirmed, or have not served since
 	CauseHostsLost           = "hosts_lost"           // the task is not placed, because hosts were lost soon after starting its revision

@@ -1,0 +1,128 @@
+package core
+
+import "time"
+
+// The new task of an overlap may never serve, as after a typo in a constraint. The instance then depends on its
+// old task for start_timeout, and without limit after a pause, an abort, or a failure without a rollback. So while
+// the new task does not serve, an old task that has exited is replaced, in the same way as that of a held instance
+// (update_held_exit.go):
+//
+//	#1 RUNNING, revision 1   #2 STARTING, revision 2   the overlap has begun
+//	#1 FAILED                #2 STARTING               settle calls replaceFallbackTask
+//	#3 PENDING, revision 1   #4 STARTING               #4 is #2 with a new Number
+//	#3 RUNNING               #4 RUNNING                once #4 has passed its watch, #3 is killed
+//
+// Unlike a hold, an overlap can outlast its update, and the tasks of both revisions may keep exiting. The instance
+// therefore stores the old revision and its backoff in a Fallback. Only an update that rolls forward creates one.
+// The overlap of a drain or a restart has two equal tasks, and that of a rollback an old task that has failed.
+//
+// The leader gives the new task the first choice of capacity (overlap_fallback_leader.go).
+
+// Fallback is the old revision of an overlap, with the failure history of its tasks. Like an Instance, it is
+// replaced instead of modified.
+type Fallback struct {
+	Revision int `json:"revision"`
+
+	// Task is the ID of the last task of Revision that has exited during the overlap, or "".
+	Task string `json:"task,omitempty"`
+
+	// These are for the tasks of Revision what the fields of Instance are for the new task.
+
+	ShortRuns int       `json:"short,omitempty"`
+	After     time.Time `json:"after,omitzero"`
+	Avoid     string    `json:"avoid,omitempty"`
+}
+
+// endOverlap ends the overlap or hold in a copy of an instance.
+func (inst *Instance) endOverlap() {
+	inst.Overlap = false
+	inst.Held = false
+	inst.Fallback = nil
+}
+
+// isFallbackTask reports whether t is an old task of an instance with a Fallback. inst may be nil.
+func (inst *Instance) isFallbackTask(t *Task) bool {
+	return inst != nil && inst.Fallback != nil && t.Number < inst.First && t.Revision == inst.Fallback.Revision
+}
+
+// failureHistoryOf returns the instance whose ShortRuns, After and Avoid apply to one of its tasks. For the old
+// task of an overlap, the result has only those fields.
+func (s *State) failureHistoryOf(t *Task) *Instance {
+	inst := s.Instances[t.Slot()]
+	if !inst.isFallbackTask(t) {
+		return inst
+	}
+	return &Instance{ShortRuns: inst.Fallback.ShortRuns, After: inst.Fallback.After, Avoid: inst.Fallback.Avoid}
+}
+
+// PrecedesStart reports whether an ancestor of the instance's newest task is from before the instance was last
+// started, restarted or updated. replaceFallbackTask raises First above the earlier tasks of the new revision too.
+func (inst *Instance) PrecedesStart(ancestor *Task) bool {
+	isEarlierTry := inst.Fallback != nil && ancestor.Revision == inst.Revision
+	return ancestor.Number < inst.First && !isEarlierTry
+}
+
+// reliesOnFallback reports whether an instance has a Fallback, and its new task does not serve.
+func (s *State) reliesOnFallback(inst *Instance) bool {
+	return inst.Fallback != nil && inst.Wanted == Runs && !s.Tasks[inst.Task].Listed()
+}
+
+// chooseFallback returns the Fallback for an update with overlap that is about to start on an instance, or nil.
+// predecessor may be nil. If an earlier overlap has not produced a task that serves, its old revision stays.
+func (s *State) chooseFallback(slot Slot, predecessor *Task) *Fallback {
+	inst := s.Instances[slot]
+	switch {
+	case s.Format < fallbackFormat || s.rollingBack(slot.Job):
+		return nil
+	case s.reliesOnFallback(inst):
+		return inst.Fallback
+	case predecessor == nil:
+		return nil
+	case inst.isFallbackTask(predecessor):
+		return inst.Fallback
+	}
+	return &Fallback{Revision: predecessor.Revision, ShortRuns: inst.ShortRuns}
+}
+
+// recordFallbackExit records the exit of an old task in inst, the caller's copy of its instance. The exit causes
+// the usual backoff if it isUnrequested, but never counts against an update.
+func (ap *applier) recordFallbackExit(inst *Instance, t *Task, previous Status, r Reported, isUnrequested bool) {
+	old := Instance{ShortRuns: inst.Fallback.ShortRuns}
+	if isUnrequested {
+		ap.attributeExit(&old, t, previous, r)
+	}
+	inst.Fallback = &Fallback{Revision: t.Revision, Task: t.ID, ShortRuns: old.ShortRuns, After: old.After, Avoid: old.Avoid}
+}
+
+// lacksFallbackTask reports whether an instance reliesOnFallback, and has no active task other than the new one.
+func (s *State) lacksFallbackTask(inst *Instance, active []*Task) bool {
+	if !s.reliesOnFallback(inst) || len(active) != 1 {
+		return false
+	}
+	t := active[0]
+	return t.ID == inst.Task && t.Number >= inst.First && t.Status != TaskKilling
+}
+
+// replaceFallbackTask creates a task of the old revision for an instance that lacksFallbackTask, and orders it
+// before the new one.
+func (ap *applier) replaceFallbackTask(job *Job, next *Task) {
+	fallback := ap.Instances[next.Slot()].Fallback
+	ap.queueTask(ap.newOldTask(job, next, fallback.Revision, fallback.Task))
+}
+
+// addFallbacks gives a Fallback to the overlaps that a forward update has begun in an earlier format, unless their
+// old task is gone.
+func (ap *applier) addFallbacks() {
+	for key, job := range ap.Jobs {
+		for i := range job.Size {
+			slot := Slot{key, i}
+			old := ap.leftoverPredecessor(job, slot)
+			inst := *ap.Instances[slot]
+			// A rollback returns an instance to an earlier revision, and an update gives it a later one.
+			if old != nil && !inst.Held && old.Revision < inst.Revision {
+				inst.Fallback = &Fallback{Revision: old.Revision}
+				ap.Instances[slot] = &inst
+			}
+		}
+	}
+}
