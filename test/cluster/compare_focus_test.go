@@ -43,6 +43,12 @@ var focuses = []struct {
 	{(*scenarioGenerator).focusOnCoverage, 24},
 	{(*scenarioGenerator).focusOnReturningHost, 16},
 	{(*scenarioGenerator).focusOnDrops, 32},
+	{(*scenarioGenerator).focusOnCompetingUpdate, 16},
+	{(*scenarioGenerator).focusOnPendingSiblings, 12},
+	{(*scenarioGenerator).focusOnPolicyDuringHold, 12},
+	{(*scenarioGenerator).focusOnFullHost, 4},
+	{(*scenarioGenerator).focusOnOverlapExit, 32},
+	{(*scenarioGenerator).focusOnOverlapWithoutCapacity, 12},
 }
 
 // focusOnFailures combines broken releases with the settings that tolerate failures.

@@ -101,6 +101,12 @@ func (g *scenarioGenerator) addIncident(at time.Duration, action string) {
 	g.incidents = append(g.incidents, incident{at: at, action: action})
 }
 
+// addKnownHost adds a host with that many CPUs just after the old revision has started.
+func (g *scenarioGenerator) addKnownHost(cpus int) {
+	g.addIncident(-128*time.Second, "add-host "+strconv.Itoa(cpus))
+	g.addIncident(-125*time.Second, "failover") // an idle leader would not notice the host for minutes
+}
+
 // breakRelease makes the new revision fail, on every host or on one.
 func (g *scenarioGenerator) breakRelease() {
 	g.after.behavior = anyOf(g, "ready=never", "ready=90s", "exit=700ms", "exit=5s", "exit=15s", "exit=50s", "hang=8s", "exit=5s on=host1")

@@ -47,8 +47,7 @@ func (g *scenarioGenerator) focusOnUnusableHost() {
 	g.setInstances(anyOf(g, "1", "1", "2"))
 	g.after.cpu = anyOf(g, 6, 6, 6, 1.9)
 	g.chooseTolerance()
-	g.addIncident(-128*time.Second, "add-host 16")
-	g.addIncident(-125*time.Second, "failover") // an idle leader would not notice the host for minutes
+	g.addKnownHost(16)
 	back := "dewar cluster activate host2"
 	switch g.rng.IntN(4) {
 	case 0, 1:

@@ -126,11 +126,14 @@ func (r *scenarioRun) deploy() int {
 	return status
 }
 
-// performInOrder creates the neighbors and performs the incidents, each at its time.
+// performInOrder creates and updates the neighbors, and performs the incidents, each at its time.
 func (r *scenarioRun) performInOrder() {
 	all := slices.Clone(r.incidents)
 	for _, n := range r.neighbors {
 		all = append(all, incident{at: n.at, action: "create " + n.name})
+		if n.update != nil {
+			all = append(all, incident{at: n.update.at, action: "update " + n.name})
+		}
 	}
 	slices.SortStableFunc(all, func(a, b incident) int { return cmp.Compare(a.at, b.at) })
 	for _, i := range all {
@@ -160,6 +163,8 @@ func (r *scenarioRun) perform(action string) {
 		r.runCommand(argument)
 	case "create":
 		r.createNeighbor(argument)
+	case "update":
+		r.Dewar("job", "update", r.JobFile(argument, r.findNeighbor(argument).update.jobFields()))
 	case "add-host": // with that many CPUs
 		r.addHostWith(float64(number))
 	case "crash":
@@ -182,6 +187,15 @@ func (r *scenarioRun) perform(action string) {
 		r.Tasks(webKey)[number].SetUnready(true)
 	case "exit": // likewise
 		r.Tasks(webKey)[number].ExitProcess("web", 1)
+	case "exit-last": // the task of the last instance
+		tasks := r.Tasks(webKey)
+		tasks[len(tasks)-1].ExitProcess("web", 1)
+	case "exit-old": // the tasks of the first revision, if any are left
+		for _, t := range r.Tasks(webKey) {
+			if hasServerVersion(t, r.before.version) {
+				t.ExitProcess("web", 1)
+			}
+		}
 	case "outage":
 		for _, t := range r.Tasks(webKey) {
 			t.SetUnready(true)
@@ -204,8 +218,12 @@ func (r *scenarioRun) activateIfEmpty(host string) {
 	}
 }
 
+func (r *scenarioRun) findNeighbor(name string) neighbor {
+	return r.neighbors[slices.IndexFunc(r.neighbors, func(n neighbor) bool { return n.name == name })]
+}
+
 func (r *scenarioRun) createNeighbor(name string) {
-	n := r.neighbors[slices.IndexFunc(r.neighbors, func(n neighbor) bool { return n.name == name })]
+	n := r.findNeighbor(name)
 	args := []string{"job", "create", r.JobFile(n.name, n.jobFields())}
 	if n.inOtherFramework {
 		args = append(args, "--scheduler", r.otherFramework)

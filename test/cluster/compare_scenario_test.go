@@ -53,6 +53,7 @@ type webRevision struct {
 	version   string // "v1", "v2" or "v3"
 	instances string // a number, or "all"
 	cpu       float64
+	ram       string // default 64MB
 
 	step       string // how long a step before the server takes; "" if there is none
 	behavior   string // of the server, in the words of doc.go
@@ -85,7 +86,7 @@ func (r *webRevision) jobFields() string {
 	}
 	processes = append(processes, flowMap(server))
 
-	taskFields := []string{resourcesField(r.cpu), "processes: [" + strings.Join(processes, ", ") + "]"}
+	taskFields := []string{resourcesField(r.cpu, r.ram), "processes: [" + strings.Join(processes, ", ") + "]"}
 	if r.hasStorage {
 		taskFields = append(taskFields, "storage: [{name: data, size: 64MB}]")
 	}
@@ -103,8 +104,8 @@ func (r *webRevision) jobFields() string {
 
 func flowMap(fields []string) string { return "{" + strings.Join(fields, ", ") + "}" }
 
-func resourcesField(cpu float64) string {
-	return fmt.Sprintf("resources: {cpu: %g, ram: 64MB, disk: 64MB}", cpu)
+func resourcesField(cpu float64, ram string) string {
+	return fmt.Sprintf("resources: {cpu: %g, ram: %s, disk: 64MB}", cpu, cmp.Or(ram, "64MB"))
 }
 
 // incident is something that a host, a process or an operator does.
@@ -122,10 +123,13 @@ type neighbor struct {
 	behavior string
 
 	inOtherFramework bool
+
+	// update is the configuration to which the job is updated at update.at, or nil.
+	update *neighbor
 }
 
 func (n *neighbor) jobFields() string {
-	return fmt.Sprintf("%s, task: {%s, processes: [{name: run, cmdline: 'work %s'}]}", n.fields, resourcesField(n.cpu), n.behavior)
+	return fmt.Sprintf("%s, task: {%s, processes: [{name: run, cmdline: 'work %s'}]}", n.fields, resourcesField(n.cpu, ""), n.behavior)
 }
 
 // String returns everything that determines the scenario's outcome.
@@ -140,6 +144,9 @@ func (s scenario) String() string {
 	}
 	for _, n := range s.neighbors {
 		lines = append(lines, fmt.Sprintf("at %v: create %s: %s", n.at, n.name, n.jobFields()))
+		if u := n.update; u != nil {
+			lines = append(lines, fmt.Sprintf("at %v: update %s: %s", u.at, n.name, u.jobFields()))
+		}
 	}
 	byTime := func(a, b incident) int { return cmp.Compare(a.at, b.at) }
 	for _, i := range slices.SortedStableFunc(slices.Values(s.incidents), byTime) {

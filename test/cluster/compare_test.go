@@ -30,6 +30,8 @@ var recorderFiles = []string{
 	"compare_focus_test.go",
 	"compare_follow_ups_test.go",
 	"compare_outages_test.go",
+	"compare_holds_test.go",
+	"compare_overlaps_test.go",
 	"compare_run_test.go",
 	"compare_constraints_test.go",
 	"compare_outcome_test.go",
