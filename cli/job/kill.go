@@ -35,6 +35,9 @@ the next deployment, and a service or cron job exists until "dewar job rm". With
 the command returns when all tasks have exited, even tasks of earlier revisions.
 On a terminal, it asks before a pattern stops several jobs; its alias kill does not.
 
+Stopping a job aborts its update, and the instances keep their revisions. The command
+then prints how to return to the previous release.
+
 Stopping a whole cron job also suspends its schedule. Stopping individual instances
 leaves the schedule in place.`,
 		Args: cmdutil.MinArgs(1, "at least one KEY"),

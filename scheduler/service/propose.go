@@ -179,6 +179,9 @@ func (s *Service) describeOutcome(e *core.Event, outcome core.Outcome, previous 
 	if e.CronControlled != nil {
 		done.Warning = stoppedRunWarning(outcome.Tasks)
 	}
+	if e.Killed != nil {
+		s.store.View(func(state *core.State) { done.Warning = abortWarning(state, e, outcome) })
+	}
 	if done.Again {
 		s.store.View(func(state *core.State) { describeRetry(state, e.Request, e.Updated != nil, &done) })
 	}
