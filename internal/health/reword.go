@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -32,13 +31,12 @@ var (
 )
 
 // Reword returns a stored message as a printable line without escaped quotes, color codes or the kernel's
-// memory statistics. It redacts URLs, and decodes the JSON log lines. If the supervisor has stopped a run, the
+// memory statistics, and decodes the JSON log lines that it quotes. If the supervisor has stopped a run, the
 // reason replaces the exit status, which is only its consequence:
 //
 //	web exited with status 0: check web/up is unhealthy  →  check web/up is unhealthy
 //	web was killed by SIGTERM: not ready within 5s       →  web was not ready within 5s
 func Reword(message string) string {
-	message = logscan.Redact(text.StripEscapes(message))
 	cause, output, hasOutput := strings.Cut(message, OutputLabel)
 	host := hostSuffixRE.FindString(output)
 	output = strings.TrimSuffix(output, host)
@@ -59,9 +57,9 @@ func Reword(message string) string {
 	return plainText(message)
 }
 
-// plainText removes the remains of color codes and the backslashes before quotes, and replaces control
-// characters.
+// plainText removes escape sequences and the backslashes before quotes, and replaces control characters.
 func plainText(s string) string {
+	s = text.StripEscapes(s)
 	s = colorCodeRE.ReplaceAllString(s, "")
 	s = escapedQuoteRE.ReplaceAllString(s, `"`)
 	return text.Printable(s)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -173,10 +174,11 @@ func lastProbeError(c *machine.CheckState) string {
 		if result.Reason == "" || result.Outcome == judge.Snoozed {
 			continue
 		}
+		description := health.Reword(logscan.Redact(result.Describe()))           // a supervisor before 0.15 has not redacted it
 		if strings.HasPrefix(result.Reason, "timed out waiting for a response") { // it says more than "headers"
-			return health.Reword(result.Describe())
+			return description
 		}
-		return phasePrefix(result) + health.Reword(result.Describe())
+		return phasePrefix(result) + description
 	}
 	return ""
 }

@@ -61,7 +61,7 @@ func rewordUndo(reason string) string {
 	if !ok {
 		return reason
 	}
-	cause = logscan.Redact(cause) // 0.14 and earlier have not
+	cause = logscan.Redact(cause) // a deployment before 0.15 has not redacted it
 	if verdict, isFirst := strings.CutSuffix(verdict, noPreviousMarker); isFirst {
 		return verdict + ", so the deployment failed: " + cause
 	}
