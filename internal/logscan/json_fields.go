@@ -5,6 +5,8 @@ import (
 	"iter"
 	"strings"
 	"unicode"
+
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // field is a member of a JSON object. Unlike a map, a list of fields keeps the order of the line.
@@ -86,12 +88,13 @@ func (f field) members() (members []field) {
 
 // flatten returns the members of a nested object with keys such as "attr.path", or else the field itself.
 func (f field) flatten() (leaves []field) {
+	const maxPrefixBytes = 64 // each leaf repeats it
 	members, isObject := f.value.([]field)
 	if !isObject {
 		return []field{f}
 	}
 	for _, member := range members {
-		member.key = f.key + "." + member.key
+		member.key = text.Tail(f.key, maxPrefixBytes) + "." + member.key
 		leaves = append(leaves, member.flatten()...)
 	}
 	return leaves
