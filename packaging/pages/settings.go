@@ -10,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/config/manual"
 )
 
-// laterSettings are left out of the files in /etc/dewar, because those of dewar-agent must stay as they were
+// laterSettings are left out of the files in /etc/dewar, because dewar-agent's files must stay as they were
 // released. If a deb changes one that a user has edited, dpkg asks which to keep, and an unattended upgrade fails.
 var laterSettings = []string{"log-level", "log-json"}
 

@@ -51,7 +51,7 @@ type decoder struct {
 	deferredUses   int                       // number of uses of a missing launch variable
 }
 
-// newDecoder returns a decoder for one pass over f. The file's defaults supplement bindings.
+// newDecoder returns a decoder that reads f once. The file's defaults supplement bindings.
 func newDecoder(f *File, mode decodeMode, bindings task.Bindings) *decoder {
 	return &decoder{
 		mode:           mode,

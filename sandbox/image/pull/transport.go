@@ -43,7 +43,7 @@ type guardedTransport struct {
 	next        *http.Transport
 }
 
-// dialState is what dial must know about a request. Each redirect is a request of its own.
+// dialState is what dial must know about a request. Each redirect is a separate request.
 type dialState struct {
 	kind  dialKind
 	dials atomic.Int32
