@@ -98,6 +98,9 @@ type earmark struct {
 
 	kind earmarkKind
 
+	// precedesExit is set if the task that frees the resources is still active.
+	precedesExit bool
+
 	// used is set on a preemption earmark once this Decision has placed a task of the owner on the
 	// agent. The earmark then entitles no further task; see bindingOn.
 	used bool
@@ -112,10 +115,9 @@ type earmarks struct {
 
 	earmarkCache
 
-	// exiting maps the ID of a task that is about to exit to the end of its earmark. The earmark
-	// must exist before the exit, because the offer can arrive before the terminal report is in the
-	// log. Batch tasks are entered too, but get no earmark.
-	exiting map[string]time.Time
+	// exitingBatch has the IDs of the batch tasks that have begun to exit since the last Decision. They get
+	// no earmark, but their resources may be in the offers already.
+	exitingBatch map[string]bool
 
 	// arrived maps the ID of an agent that has just appeared to the end of its coverage earmarks.
 	arrived map[string]time.Time
@@ -150,6 +152,13 @@ func (es *earmarks) add(e *earmark) {
 	}
 	initMap(&es.byAgent)
 	es.byAgent[e.agent] = append(es.byAgent[e.agent], e)
+}
+
+// addCached adds an earmark of an instance that is in the earmarkCache.
+func (es *earmarks) addCached(e *earmark) {
+	es.add(e)
+	cached := es.replaced[e.slot]
+	cached.list = append(cached.list, e)
 }
 
 // addUncached adds an earmark for the current Decision only.

@@ -3,21 +3,21 @@ package core
 import "time"
 
 // Every report causes a Decision, and during large updates hundreds of instances have an earmark for
-// minutes. So the earmarks of an instance that is between two tasks, and its entry in firstInLine,
+// minutes. So the earmarks of an instance whose task is exiting or has exited, and its entry in firstInLine,
 // stay from one Decision to the next. They are computed again only when one of them expires, or
 // when something changes that they depend on:
 //
 //	instanceChanged   the Instance, or any of its tasks
 //	agentChanged      the offers, tasks, loss or shutdown of the agent of its old task
-//	invalidateAll     the drains, the session, the clock or the status of an update
+//	jobChanged        the status of its job's update
+//	invalidateAll     the drains, the session or the clock
 //
 // TestLongHistories compares the result with a computation from scratch. With 50 updates on 1,000
 // agents, the cache saves 85% of the time of all Decisions.
 
 // earmarkCache holds the earmarks that outlast a Decision.
 type earmarkCache struct {
-	// replaced has the instances of services whose task has exited, or whose replacement is not
-	// placed or not proven yet.
+	// replaced has the instances of services that have an exiting task, or are between two tasks.
 	replaced map[Slot]*instanceEarmarks
 
 	// stale has the keys of replaced that the next Decision must examine.
@@ -36,15 +36,34 @@ type earmarkCache struct {
 type instanceEarmarks struct {
 	list   []*earmark
 	expiry time.Time // the earliest earmark.until; zero if there is none
+
+	// isBetweenTasks is true from the exit of a task until its replacement is placed and proven, and no rollback
+	// needs what it has freed.
+	isBetweenTasks bool
+
+	// exiting maps the ID of a task that is about to exit to the end of its earmark. The earmark must exist
+	// before the exit, because the offer can arrive before the terminal report is in the log.
+	exiting map[string]time.Time
 }
 
-// trackInstance makes the next Decision examine an instance.
-func (c *earmarkCache) trackInstance(slot Slot) {
+// trackInstance makes the next Decision examine an instance that is between two tasks.
+func (c *earmarkCache) trackInstance(slot Slot) { c.enter(slot).isBetweenTasks = true }
+
+// trackExiting gives the task of a service an earmark until at least the given time.
+func (c *earmarkCache) trackExiting(t *Task, until time.Time) {
+	cached := c.enter(t.Slot())
+	initMap(&cached.exiting)
+	cached.exiting[t.ID] = later(cached.exiting[t.ID], until)
+}
+
+// enter returns the entry of an instance, which it creates if necessary and marks as stale.
+func (c *earmarkCache) enter(slot Slot) *instanceEarmarks {
 	if c.replaced[slot] == nil {
 		initMap(&c.replaced)
 		c.replaced[slot] = &instanceEarmarks{}
 	}
 	c.instanceChanged(slot)
+	return c.replaced[slot]
 }
 
 func (c *earmarkCache) instanceChanged(slot Slot) {
@@ -59,6 +78,14 @@ func (c *earmarkCache) agentChanged(agent string) {
 		c.instanceChanged(slot)
 	}
 	delete(c.dependents, agent)
+}
+
+func (c *earmarkCache) jobChanged(job Key) {
+	for slot := range c.replaced {
+		if slot.Job == job {
+			c.instanceChanged(slot)
+		}
+	}
 }
 
 func (c *earmarkCache) invalidateAll() {

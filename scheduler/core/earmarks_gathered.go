@@ -71,7 +71,7 @@ func (l *Leader) findWaiters(now time.Time) (waiters []place.Waiter) {
 func (l *Leader) batchTasksOn(agent string) (tasks []place.FiniteTask) {
 	for _, id := range l.tasksOn[agent] {
 		t := l.state.Tasks[id]
-		if !t.Status.Active() || !l.earmarks.exiting[id].IsZero() {
+		if !t.Status.Active() || l.earmarks.exitingBatch[id] {
 			continue
 		}
 		if c := l.state.Config(t); !c.Job.Service && !c.hasStorage() {

@@ -59,10 +59,10 @@ func (n notifier) cronChanged(job *Job) {
 	}
 }
 
-// updateStatusChanged invalidates the earmarks, whose kinds and deadlines depend on that status.
-func (n notifier) updateStatusChanged() {
+// updateStatusChanged invalidates the earmarks of a job, whose kinds and deadlines depend on that status.
+func (n notifier) updateStatusChanged(key Key) {
 	if l := n.leader; l != nil {
-		l.earmarks.invalidateAll()
+		l.earmarks.jobChanged(key)
 	}
 }
 
