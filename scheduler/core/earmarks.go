@@ -131,6 +131,9 @@ type earmarks struct {
 	// byAgent has the earmarks of the current Decision, by agent ID.
 	byAgent map[string][]*earmark
 
+	// previous has, during refreshEarmarks, the last Decision's entries of byAgent that may have changed.
+	previous map[string][]*earmark
+
 	// rollbacks is the number of rollback earmarks in byAgent.
 	rollbacks int
 
@@ -150,6 +153,7 @@ func (es *earmarks) add(e *earmark) {
 	if e.kind == rollbackEarmark {
 		es.rollbacks++
 	}
+	es.rememberAgent(e.agent)
 	initMap(&es.byAgent)
 	es.byAgent[e.agent] = append(es.byAgent[e.agent], e)
 }

@@ -54,6 +54,28 @@ func checkEarmarkCache(l *Leader, now time.Time) error {
 	return nil
 }
 
+// checkShortlists checks that the shortlists of the last Decision hide no placement.
+func checkShortlists(l *Leader, now time.Time) error {
+	for _, queues := range l.queues {
+		for _, q := range queues {
+			for _, id := range q.tasks {
+				t := l.state.Tasks[id]
+				if !t.isPending() {
+					continue
+				}
+				need := q.needOf(l.state, t)
+				need.Earmarked = l.bindingOn(now, t.Slot(), q.config)
+				fits := l.pool.Fits(now, need)
+				l.addShortlist(now, &need, q, t)
+				if fits && !l.pool.Fits(now, need) {
+					return fmt.Errorf("task %s fits, but not on the shortlist of its queue", id)
+				}
+			}
+		}
+	}
+	return nil
+}
+
 func describeCachedEarmarks(l *Leader) string {
 	var lines []string
 	for agent, list := range l.earmarks.byAgent {
@@ -80,5 +102,20 @@ func (h *history) disturbAgent() {
 		h.leader.AgentLost(h.now, oneOf(h.generator, generatedAgents...))
 	case n == 1 && t != nil:
 		h.leader.HostShuttingDown(h.now, t.ID, h.now)
+	}
+}
+
+// No new offer makes the shortlist of the waiting job look at the agent again.
+func TestShortlistFollowsEndOfEarmark(t *testing.T) {
+	c := newTestCluster(t, Format, 0)
+	c.run(t, "create www/prod/web 2 service cpu=2\nstart\ncreate ads/prod/batch 1")
+	c.run(t, "failed #1\nassign #4 a3\nfailed #2\nassign #5 a3") // their fallback earmarks are on a1 and a2
+	c.run(t, "offer o1 a1 3\ndecide\nwait 3s\ndecide")
+	if batch := c.s.Tasks[c.taskID("#3")]; !batch.isPending() {
+		t.Fatalf("the batch task is %s, although the resources are earmarked", batch.Status)
+	}
+	c.run(t, "running #4\ndecide")
+	if batch := c.s.Tasks[c.taskID("#3")]; batch.Agent != "a1" {
+		t.Errorf("the batch task is %s on %q after the end of the earmark, want it on a1", batch.Status, batch.Agent)
 	}
 }

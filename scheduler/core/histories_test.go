@@ -228,6 +228,9 @@ func (h *history) decide(seed uint64) error {
 	if err := checkEarmarkCache(h.leader, h.now); err != nil {
 		return err
 	}
+	if err := checkShortlists(h.leader, h.now); err != nil {
+		return err
+	}
 	if h.oneIn(4) {
 		for _, e := range slices.Concat(d.Maintain, d.Events) {
 			if err := h.apply(e); err != nil {

@@ -44,11 +44,20 @@ func (s *State) groupByRank(open []*queue, competes func(*queue) bool) (groups [
 	if len(open) <= 1 {
 		return [][]*queue{open}
 	}
+	lowest := map[priorityGroup]int{}
+	for _, q := range open {
+		j := s.jobOf(q)
+		group := priorityGroup{j.Role, j.Tier}
+		if p, known := lowest[group]; !known || j.Priority < p {
+			lowest[group] = j.Priority
+		}
+	}
 	priorities := map[priorityGroup][]int{}
 	for _, q := range open {
 		j := s.jobOf(q)
 		group := priorityGroup{j.Role, j.Tier}
-		if !slices.Contains(priorities[group], j.Priority) && competes(q) {
+		// The lowest priority moves no other back, which saves the search of competes.
+		if j.Priority > lowest[group] && !slices.Contains(priorities[group], j.Priority) && competes(q) {
 			priorities[group] = append(priorities[group], j.Priority)
 		}
 	}

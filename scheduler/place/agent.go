@@ -1,6 +1,7 @@
 package place
 
 import (
+	"container/list"
 	"iter"
 	"maps"
 	"slices"
@@ -25,6 +26,9 @@ type agent struct {
 
 	lastOffer time.Time // time of its last offer
 	hasGPUs   bool      // whether it has GPUs, because it has offered some or a task uses them
+
+	lastChange uint64        // OfferPool.changeCount after its last change
+	inByChange *list.Element // its element of OfferPool.byChange
 }
 
 // attributeValue is one value of one attribute, such as rack=a. Agents with the same value share
@@ -59,6 +63,7 @@ func (p *OfferPool) upsertAgent(info Agent) *agent {
 	switch {
 	case a == nil:
 		a = &agent{tasks: map[*group]int{}}
+		a.inByChange = p.byChange.PushBack(a)
 		p.agents[info.ID] = a
 	case a.equals(&info):
 		return a

@@ -99,7 +99,7 @@ type bucket struct {
 	capacities tree[capacity]
 }
 
-// enterBucket moves a capacity to the bucket it belongs in and updates the trees.
+// enterBucket moves a capacity to the bucket it belongs in, and updates the trees and the shortlists.
 func (p *OfferPool) enterBucket(r *capacity) {
 	l := classLabel{r.agent.classKey, r.agent.hasGPUs, !r.closesAt.IsZero()}
 	if r.bucket == nil || r.bucket.class.classLabel != l || r.bucket.rack != r.agent.rack {
@@ -108,6 +108,7 @@ func (p *OfferPool) enterBucket(r *capacity) {
 		r.leaf = r.bucket.capacities.add(r)
 	}
 	r.updateTrees()
+	p.recordChange(r.agent)
 }
 
 // updateTrees propagates a change in free resources to the bucket and class trees.

@@ -77,6 +77,7 @@
 //	request.go, search.go      the search through that index
 //	find.go                    Find and Commit
 //	earmarked.go, gather.go    resources that are set aside, and where to collect them
+//	shortlist.go               skipping the agents whose free resources are earmarked
 //	reservation.go             offers with reservations
 //	vacate.go                  the choice of victims for a preemption
 //	explain.go, unusable.go    why a task does not fit

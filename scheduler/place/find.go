@@ -12,7 +12,7 @@ import (
 func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 	s := p.newSearch(now, &n)
 	s.penalty = n.Penalty
-	s.run()
+	s.runWithShortlist(&n)
 	// The first run accepted only agents without a penalty. It has seen every agent that fits, so
 	// one more run with the lowest penalty among them succeeds.
 	if s.capacity == nil && s.nextPenalty > 0 && !n.SkipPenalized {
@@ -36,7 +36,7 @@ func (p *OfferPool) Find(now time.Time, n Need) (Fit, bool) {
 // change later placements.
 func (p *OfferPool) Fits(now time.Time, n Need) bool {
 	s := p.newSearch(now, &n)
-	s.run()
+	s.runWithShortlist(&n)
 	return s.capacity != nil
 }
 

@@ -33,6 +33,11 @@ type Need struct {
 	// fixed ports free on an agent. The result is valid until the next call. Earmarked may be nil.
 	Earmarked func(agent string) []*Need
 
+	// Shortlist, if not nil, is shared by the Needs of some tasks with the same job and configuration. AlwaysEarmarked is
+	// then like Earmarked, but has only the needs that Earmarked has for each of those tasks.
+	Shortlist       *Shortlist
+	AlwaysEarmarked func(agent string) []*Need
+
 	// Penalty ranks agents, by ID, that this task should not use: an agent is used only if the
 	// task fits on none with a lower penalty. It must not be negative. nil means 0 for all.
 	Penalty func(agent string) int

@@ -3,6 +3,7 @@ package place
 import (
 	"cmp"
 	"container/heap"
+	"container/list"
 	"maps"
 	"slices"
 	"time"
@@ -54,6 +55,11 @@ type OfferPool struct {
 	used       []*capacity // capacities allocated from since the last Commit
 	round      uint64      // counts the calls of Commit, from 1
 	lastSweep  time.Time
+
+	// For shortlists: the number of changes that may have made room on an agent, and the agents in the order of their
+	// last such change, the latest first.
+	changeCount uint64
+	byChange    list.List
 
 	indexed         []string // attributes that constraints have used, except host and rack
 	classes         []*class
@@ -255,6 +261,7 @@ func (p *OfferPool) sweep(now time.Time) {
 		for _, r := range a.capacities {
 			p.leaveBucket(r)
 		}
+		p.byChange.Remove(a.inByChange)
 		delete(p.agents, id)
 	}
 	for name, g := range p.groups {

@@ -65,6 +65,8 @@ func (p *OfferPool) requestFor(now time.Time, n *Need) *request {
 	req.need.Penalty = nil
 	req.need.Awaited = nil
 	req.need.Earmarked = nil
+	req.need.AlwaysEarmarked = nil
+	req.need.Shortlist = nil
 	req.want = amountOf(n.Resources, n.numPorts()).plus(p.overhead)
 	req.estimator = newFitEstimator(req.want)
 	for _, c := range n.Constraints {

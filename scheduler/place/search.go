@@ -30,6 +30,9 @@ type search struct {
 	// reads. It is nil if Earmarked is.
 	earmarks *Need
 
+	earmarkedVisits int             // how often earmarks have kept the task from a capacity
+	shortlist       map[*agent]bool // if not nil, the task fits on no other agent
+
 	// choice is the best capacity so far.
 	choice
 
@@ -211,19 +214,8 @@ func (s *search) searchBucket(b *bucket, siblings int) {
 // the current choice. racks is the number of siblings in its rack. visit returns true if nothing
 // else in the bucket can be better.
 func (s *search) visit(r *capacity, racks int) (done bool) {
-	if len(r.offers) == 0 || !r.isOpen(s.now) || s.request.rejects(onHost, r.agent.hosts) {
-		return false
-	}
-	if !hasPorts(r.ports, s.request.need.FixedPorts) {
-		return false
-	}
-	if s.request.need.Reserve && !r.canReserve(&s.request.want) {
-		return false
-	}
-	if s.earmarks != nil && s.pool.takesEarmarked(r.free, s.request.want, s.earmarks, r.agent.ID) {
-		return false
-	}
-	if _, avoid := s.avoid[r.agent.ID]; avoid || s.skips(r.agent.ID) {
+	isOmitted := s.shortlist != nil && !s.shortlist[r.agent]
+	if isOmitted || !s.mayUse(r) || s.skips(r.agent.ID) {
 		return false
 	}
 	c := choice{capacity: r, lastResort: s.request.isLastResort(r.bucket.class), rackSiblings: racks}
@@ -234,6 +226,32 @@ func (s *search) visit(r *capacity, racks int) (done bool) {
 		s.choice = c
 	}
 	return c.hostSiblings == 0
+}
+
+// mayUse reports whether the task may use a capacity with enough free resources, apart from the constraints on its
+// class and rack.
+func (s *search) mayUse(r *capacity) bool {
+	if len(r.offers) == 0 || !r.isOpen(s.now) || s.request.rejects(onHost, r.agent.hosts) {
+		return false
+	}
+	if !hasPorts(r.ports, s.request.need.FixedPorts) {
+		return false
+	}
+	if s.request.need.Reserve && !r.canReserve(&s.request.want) {
+		return false
+	}
+	if s.earmarks != nil && s.pool.takesEarmarked(r.free, s.request.want, s.earmarks, r.agent.ID) {
+		s.earmarkedVisits++
+		return false
+	}
+	_, avoid := s.avoid[r.agent.ID]
+	return !avoid
+}
+
+// mayUseAgent reports whether the constraints on classes and racks admit an agent.
+func (s *search) mayUseAgent(a *agent) bool {
+	req := s.request
+	return !req.need.excluded(a.attributes) && !req.rejects(onClass, a.attributes) && !req.rejects(onRack, a.attributes)
 }
 
 // searchNamedHosts searches only the hosts that a constraint names.
@@ -248,7 +266,7 @@ func (s *search) searchNamedHosts() {
 // searchAgent searches the capacities of one agent.
 func (s *search) searchAgent(a *agent) {
 	req := s.request
-	if req.need.excluded(a.attributes) || req.rejects(onClass, a.attributes) || req.rejects(onRack, a.attributes) {
+	if !s.mayUseAgent(a) {
 		return
 	}
 	racks := 0
