@@ -8,7 +8,8 @@ import "time"
 // when something changes that they depend on:
 //
 //	instanceChanged   the Instance, or any of its tasks
-//	agentChanged      the offers, tasks, loss or shutdown of the agent of its old task
+//	agentChanged      the loss, return or shutdown of the agent of its old task
+//	capacityChanged   the offers or tasks of that agent, in the few cases in which they matter
 //	jobChanged        the status of its job's update
 //	invalidateAll     the drains, the session or the clock
 //
@@ -23,8 +24,9 @@ type earmarkCache struct {
 	// stale has the keys of replaced that the next Decision must examine.
 	stale map[Slot]bool
 
-	// dependents has, by agent ID, the instances that become stale when the agent changes.
-	dependents map[string]map[Slot]bool
+	// These have the instances that become stale with agentChanged, and with capacityChanged too.
+	agentDependents    dependents
+	capacityDependents dependents
 
 	// expiries has a timer for each instanceEarmarks.expiry. A timer with another time is outdated.
 	expiries timers
@@ -74,10 +76,17 @@ func (c *earmarkCache) instanceChanged(slot Slot) {
 }
 
 func (c *earmarkCache) agentChanged(agent string) {
-	for slot := range c.dependents[agent] {
+	c.invalidate(c.agentDependents, agent)
+	c.capacityChanged(agent)
+}
+
+func (c *earmarkCache) capacityChanged(agent string) { c.invalidate(c.capacityDependents, agent) }
+
+func (c *earmarkCache) invalidate(d dependents, agent string) {
+	for slot := range d[agent] {
 		c.instanceChanged(slot)
 	}
-	delete(c.dependents, agent)
+	delete(d, agent)
 }
 
 func (c *earmarkCache) jobChanged(job Key) {
@@ -94,13 +103,18 @@ func (c *earmarkCache) invalidateAll() {
 	}
 }
 
-// dependOnAgent records that the earmarks of a task's instance depend on the task's agent.
-func (c *earmarkCache) dependOnAgent(t *Task) {
-	if c.dependents[t.Agent] == nil {
-		initMap(&c.dependents)
-		c.dependents[t.Agent] = map[Slot]bool{}
+// dependents has, by agent ID, the instances whose earmarks depend on that agent.
+type dependents map[string]map[Slot]bool
+
+// add records that the earmarks of a task's instance depend on the task's agent.
+func (d *dependents) add(t *Task) {
+	if *d == nil {
+		*d = dependents{}
 	}
-	c.dependents[t.Agent][t.Slot()] = true
+	if (*d)[t.Agent] == nil {
+		(*d)[t.Agent] = map[Slot]bool{}
+	}
+	(*d)[t.Agent][t.Slot()] = true
 }
 
 // popStale returns the instances whose earmarks may have changed or expired.
