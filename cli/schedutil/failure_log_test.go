@@ -34,6 +34,19 @@ func TestFormatLog(t *testing.T) {
 	}
 }
 
+// The host has masked the secret in the cause. The line must not reveal it by no longer being a repetition.
+func TestFormatLogOmitsLineWithMaskedSecret(t *testing.T) {
+	lines := []v1.LogLine{{Line: `login as "shop" with Zq7hunter2 failed`}, {Line: `login as "shop" with an empty password failed`}}
+	for _, cause := range []string{
+		`web failed; last output: login as "shop" with xxxxx failed (on a1)`,
+		`instance 0: "web" failed; last line of stderr: "login as "shop" with xxxxx failed"; see "dewar job why"`,
+	} {
+		if got, want := formatLog("log:", lines, cause), "log:\n  | "+lines[1].Line+"\n"; got != want {
+			t.Errorf("%s: got %q, want %q", cause, got, want)
+		}
+	}
+}
+
 func TestSelectOwnLines(t *testing.T) {
 	start := time.Unix(1000, 0)
 	stop := start.Add(time.Minute)

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"regexp"
-	"strings"
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
@@ -40,9 +39,4 @@ func StepMessage(by, message string) string {
 		return text.Printable(message)
 	}
 	return Message(message)
-}
-
-// QuotesOutput reports whether a message for people quotes a whole line of a task's output.
-func QuotesOutput(message, line string) bool {
-	return strings.Contains(message, `: "`+line+`"`) || strings.Contains(message, health.OutputLabel+line+" (on ")
 }
