@@ -143,14 +143,27 @@ func (e *entry) selectOthers(fields []field) (others []field) {
 }
 
 // formatFields returns fields as KEY=VALUE, each preceded by a space. The fields of a logger come first
-// and the subject of a line often last, so a cut keeps both ends.
+// and the subject of a line often last, so a cut keeps both ends. An error ends with its cause, so the cut
+// moves to the end of a field if that is near.
 func formatFields(fields []field) string {
+	const middle, maxHeadBytes = maxFieldsBytes / 2, maxFieldsBytes * 3 / 4
 	var b strings.Builder
+	headBytes := middle
 	for _, f := range fields {
-		b.WriteString(" " + oneLine(f.key+"="+f.text()))
+		start := b.Len()
+		b.WriteString(formatField(f))
+		if start < middle && middle < b.Len() && b.Len() <= maxHeadBytes {
+			headBytes = b.Len()
+		}
 	}
-	return text.TruncateMiddle(b.String(), maxFieldsBytes)
+	all := b.String()
+	if len(all) <= maxFieldsBytes {
+		return all
+	}
+	return text.Head(all, headBytes) + "…" + text.Tail(all, maxFieldsBytes-headBytes)
 }
+
+func formatField(f field) string { return " " + oneLine(f.key+"="+f.text()) }
 
 // oneLine makes decoded text safe to show. Decoding can produce control characters, and URLs that no
 // earlier redaction could recognize.

@@ -97,3 +97,17 @@ func TestFoldJSONLines(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// The fields of a request, which the cut removes, differ in length between repeats.
+func TestCutKeepsEndOfField(t *testing.T) {
+	line := func(duration string) string {
+		return `{"code":"unknown","detail":"open /` + strings.Repeat("data/", 20) + `: not a directory","agent":"` + strings.Repeat("x", 200) +
+			`","response.duration":"` + duration + `","status":500,"level":"error","msg":"request failed"}`
+	}
+	if got := Quote(line("4.1ms")); !strings.Contains(got, ": not a directory…") || !strings.HasSuffix(got, " status=500") {
+		t.Errorf("got %q, want the whole detail and the status", got)
+	}
+	if a, b := DecodedKey(line("4.1ms")), DecodedKey(line("978.66µs")); a != b {
+		t.Errorf("repeats have the keys %q and %q", a, b)
+	}
+}

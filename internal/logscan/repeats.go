@@ -15,14 +15,21 @@ var clockRE = regexp.MustCompile(`\d\d:\d\d:\d\d([.,]\d+)?`)
 func MessageKey(line string) string { return keyOf(line, line) }
 
 // DecodedKey is like MessageKey, but ignores the fields of a JSON log line that Quote omits. In the others,
-// it ignores IDs and numbers.
+// it ignores IDs, durations and numbers.
 func DecodedKey(line string) string {
 	e, ok := parseEntry(line)
 	if !ok {
 		return MessageKey(line)
 	}
-	isID := func(f field) bool { return strings.HasSuffix(f.name(), "id") }
-	return keyOf(line, e.summary()) + withoutDigits(formatFields(slices.DeleteFunc(e.others, isID)))
+	var key strings.Builder
+	key.WriteString(keyOf(line, e.summary()))
+	for _, f := range e.others { // not formatFields, whose cut moves with the length of a number
+		varies := strings.HasSuffix(f.name(), "id") || strings.HasSuffix(f.name(), "duration")
+		if !varies {
+			key.WriteString(withoutDigits(formatField(f)))
+		}
+	}
+	return key.String()
 }
 
 func keyOf(line, message string) string {
