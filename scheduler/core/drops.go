@@ -90,7 +90,7 @@ func (l *Leader) droppingAgents(now time.Time, t *Task) (agents map[string]time.
 // recheckAfterDrops makes a task that has found no host try again whenever one of its backoffs ends.
 func (l *Leader) recheckAfterDrops(now time.Time, t *Task) {
 	for _, until := range l.droppingAgents(now, t) {
-		l.volumes.recheckAt(now, until)
+		l.recheckAt(now, until)
 	}
 }
 

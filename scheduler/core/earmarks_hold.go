@@ -82,6 +82,6 @@ func (l *Leader) recheckAfterOtherOffers(now time.Time, t *Task) {
 		return
 	}
 	if due := l.otherOffersDue(t); now.Before(due) && l.hasEndingHolds() {
-		l.volumes.recheckAt(now, due)
+		l.recheckAt(now, due)
 	}
 }

@@ -174,6 +174,7 @@ func (n notifier) clockRewound(now time.Time) {
 		l.drains = summarizeDrains(l.state.Drains)
 		l.earmarks.invalidateAll()
 		l.schedules.planAll(l.state)
+		l.recheck = recheck{}
 		l.volumes.reset(l)
 		l.resetRestartTrackers()
 		l.reexamineRollouts() // their limits are on the monotonic clock

@@ -45,7 +45,7 @@ func (l *Leader) yieldsToNewTask(now time.Time, t *Task) bool {
 		due := last.Since().Add(offerSettleTime)
 		anywhere, homes := l.needAnywhere(config)
 		if now.Before(due) && l.pool.CouldTake(now, anywhere, last.Agent, homes, l.usedAtLastOffer) {
-			l.volumes.recheckAt(now, due)
+			l.recheckAt(now, due)
 			return true
 		}
 	}

@@ -33,6 +33,7 @@ type session struct {
 
 	offerRequests  offerRequests
 	survey         survey
+	recheck        recheck
 	reconciler     reconciler
 	kills          killSchedule
 	unwanted       []Kill                    // unrecorded or terminal tasks to kill

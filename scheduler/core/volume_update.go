@@ -144,11 +144,11 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *Job, d *Decision)
 		timeout := job.updateConfig().StartTimeout
 		start := r.l.timeoutStart(u.Steps[len(u.Steps)-1].At)
 		if deadline := start.Add(time.Duration(timeout)); now.Before(deadline) {
-			r.recheckAt(now, earlier(deadline, now.Add(increaseRetryInterval)))
+			r.l.recheckAt(now, earlier(deadline, now.Add(increaseRetryInterval)))
 			return
 		}
 		if u.Status != RollingForward {
-			r.recheckAt(now, now.Add(increaseRetryInterval))
+			r.l.recheckAt(now, now.Add(increaseRetryInterval))
 			return
 		}
 		result.Failure = fmt.Sprintf("could not reserve the additional resources of instance %d within %s (start_timeout) on %s", waiting[0].Instance, timeout, r.describeLack(now, waiting[0]))

@@ -147,7 +147,7 @@ func (r *volumeReconciler) awaitsRetry(now time.Time, set volumeSet) bool {
 	if wait := due.Sub(now); wait <= 0 || wait > 2*maxVanishedRetry { // the latter if the clock was set back
 		return false
 	}
-	r.recheckAt(now, due)
+	r.l.recheckAt(now, due)
 	return true
 }
 
