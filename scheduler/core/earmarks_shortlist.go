@@ -56,6 +56,5 @@ func (l *Leader) retryAfterYield(job Key) {
 			l.pool.EarmarksChanged(agent)
 		}
 	}
-	l.hasNewOffers = true
-	l.offerRequests.needsOffers = true
+	l.retryPlacement()
 }

@@ -74,7 +74,7 @@ func (l *Leader) HostShuttingDown(now time.Time, task string, sent time.Time) {
 	l.shutdowns.agents[t.Agent] = down
 	l.earmarks.agentChanged(t.Agent)
 	if len(down.offers) == 0 { // request one, whether or not tasks are pending
-		l.offerRequests.needsOffers = true
+		l.needOffers()
 		l.survey.next = now
 	}
 }
@@ -152,7 +152,7 @@ func (l *Leader) endShutdown(now time.Time, agent string) {
 	delete(l.shutdowns.agents, agent)
 	l.earmarks.agentChanged(agent)
 	l.reexamineRollouts()
-	l.offerRequests.needsOffers = true
+	l.needOffers()
 	for _, o := range offers {
 		l.Offer(now, o)
 	}

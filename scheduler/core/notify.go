@@ -91,8 +91,7 @@ func (n notifier) coordinatorAwaited(key Key) {
 // placed meanwhile.
 func (n notifier) pendingTasksReleased() {
 	if l := n.leader; l != nil {
-		l.offerRequests.needsOffers = true
-		l.hasNewOffers = true
+		l.retryPlacement()
 	}
 }
 
@@ -169,8 +168,7 @@ func (n notifier) clockRewound(now time.Time) {
 		l.rewoundAt = now
 		l.reconciler.next = now
 		l.preemptions.next = now
-		l.hasNewOffers = true
-		l.offerRequests.needsOffers = true
+		l.retryPlacement()
 		l.drains = summarizeDrains(l.state.Drains)
 		l.earmarks.invalidateAll()
 		l.schedules.planAll(l.state)

@@ -40,6 +40,16 @@ const (
 	spreadTimeout = offerTimeout + offerTimeout/4 // a little longer than the master's default allocation interval
 )
 
+// needOffers asks for the declined and suppressed offers, because a pending task may fit into them now. The revive
+// follows as soon as its rate allows.
+func (l *Leader) needOffers() { l.offerRequests.needsOffers = true }
+
+// retryPlacement makes all pending tasks try again, on the held offers and on those that needOffers brings.
+func (l *Leader) retryPlacement() {
+	l.hasNewOffers = true
+	l.needOffers()
+}
+
 // revive revives offers if pending tasks need them.
 func (l *Leader) revive(now time.Time, d *Decision) {
 	l.offerRequests.needsOffers = l.offerRequests.needsOffers && len(l.queues) > 0

@@ -24,7 +24,7 @@ func (l *Leader) retryFallback(old, current *Task) {
 		return
 	}
 	if inst := l.state.Instances[current.Slot()]; inst != nil && inst.Fallback != nil {
-		l.offerRequests.needsOffers = true
+		l.needOffers()
 	}
 }
 

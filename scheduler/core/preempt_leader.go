@@ -121,7 +121,7 @@ func (l *Leader) startSearch(now time.Time, preemptors [][]*Task) (next time.Tim
 // time at which the leader may hold all offers, which is not after now if it does already.
 func (l *Leader) requestAllOffers(now time.Time) time.Time {
 	if l.offerRequests.declined || l.offerRequests.suppressed {
-		l.offerRequests.needsOffers = true
+		l.needOffers()
 		return now.Add(offerTimeout)
 	}
 	return l.offerRequests.lastRevive.Add(offerTimeout)

@@ -45,6 +45,6 @@ func (l *Leader) recheckIfDue(now time.Time) {
 	}
 	r.wantsOffers = false
 	r.lastRequest = now
-	l.offerRequests.needsOffers = true // if tasks are pending
-	l.survey.next = now                // if none is
+	l.needOffers()      // if tasks are pending
+	l.survey.next = now // if none is
 }

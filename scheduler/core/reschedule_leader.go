@@ -71,8 +71,7 @@ func (l *Leader) examineCrashLoops(now time.Time, job *Job, d *Decision) (next t
 		if t.isPending() && job.isMoving(i) {
 			next = cmp.Or(next, check)
 			if now.Sub(t.Since()) >= hostExclusion && now.Sub(t.Since()) < 2*hostExclusion {
-				l.hasNewOffers = true
-				l.offerRequests.needsOffers = true // for the old host
+				l.retryPlacement() // for the old host
 			}
 		}
 		switch due := l.state.moveDue(t, now); {
