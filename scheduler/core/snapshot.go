@@ -57,25 +57,53 @@ func (s *State) Records() iter.Seq[Record] {
 		if !yield(Record{State: &Head{max(s.Format, 1), s.Now, s.TasksCreated, s.Framework, s.Restored}}) {
 			return
 		}
-		_ = forEachSorted(s.Drains, cmp.Compare, func(_ string, d *Drain) bool { return yield(Record{Drain: d}) }) && // before the tasks, for buildDrainIndex
-			forEachSorted(s.Jobs, cmp.Compare, func(_ Key, j *Job) bool { return yield(Record{Job: j}) }) &&
-			forEachSorted(s.Instances, Slot.compare, func(slot Slot, i *Instance) bool { return yield(Record{Slot: &slot, Instance: i}) }) &&
-			!slices.ContainsFunc(s.tasksByAge(), func(t *Task) bool { return !yield(Record{Task: t}) }) &&
-			forEachSorted(s.Agents, cmp.Compare, func(_ string, a *Agent) bool { return yield(Record{Agent: a}) }) &&
-			forEachSorted(s.Volumes, cmp.Compare, func(_ string, v *Volume) bool { return yield(Record{Volume: v}) }) &&
-			forEachSorted(s.Abandoned, cmp.Compare, func(_ string, v *Volume) bool { return yield(Record{Abandoned: v}) }) &&
-			forEachSorted(s.Requests, cmp.Compare, func(name string, at time.Time) bool { return yield(Record{Request: name, At: at}) }) &&
-			forEachSorted(s.Quotas, cmp.Compare, func(role string, q *Quota) bool { return yield(Record{Role: role, Quota: q}) })
-	}
-}
-
-func forEachSorted[K comparable, V any](m map[K]V, compare func(a, b K) int, yield func(K, V) bool) bool {
-	for _, key := range slices.SortedFunc(maps.Keys(m), compare) {
-		if !yield(key, m[key]) {
-			return false
+		// Drains precede the tasks, for buildDrainIndex.
+		for _, host := range slices.Sorted(maps.Keys(s.Drains)) {
+			if !yield(Record{Drain: s.Drains[host]}) {
+				return
+			}
+		}
+		for _, key := range slices.Sorted(maps.Keys(s.Jobs)) {
+			if !yield(Record{Job: s.Jobs[key]}) {
+				return
+			}
+		}
+		for _, slot := range slices.SortedFunc(maps.Keys(s.Instances), Slot.compare) {
+			if !yield(Record{Slot: &slot, Instance: s.Instances[slot]}) {
+				return
+			}
+		}
+		for _, t := range s.tasksByAge() {
+			if !yield(Record{Task: t}) {
+				return
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(s.Agents)) {
+			if !yield(Record{Agent: s.Agents[id]}) {
+				return
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(s.Volumes)) {
+			if !yield(Record{Volume: s.Volumes[id]}) {
+				return
+			}
+		}
+		for _, id := range slices.Sorted(maps.Keys(s.Abandoned)) {
+			if !yield(Record{Abandoned: s.Abandoned[id]}) {
+				return
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(s.Requests)) {
+			if !yield(Record{Request: name, At: s.Requests[name]}) {
+				return
+			}
+		}
+		for _, role := range slices.Sorted(maps.Keys(s.Quotas)) {
+			if !yield(Record{Role: role, Quota: s.Quotas[role]}) {
+				return
+			}
 		}
 	}
-	return true
 }
 
 func (s Slot) compare(other Slot) int {
