@@ -42,7 +42,7 @@ func (t *Task) WasDropped() bool {
 	if t.Status != TaskLost || n < 2 {
 		return false
 	}
-	return t.Events[n-2].Status == TaskAssigned && t.Events[n-1].Reason == "REASON_EXECUTOR_TERMINATED"
+	return t.Events[n-2].Status == TaskAssigned && t.Events[n-1].Reason == ReasonExecutorTerminated
 }
 
 // recordDrop begins or extends a backoff. Tasks that were launched together count as one attempt.

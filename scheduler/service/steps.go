@@ -69,7 +69,7 @@ func statusDetail(t *core.Task) string {
 	e := statusStep(t)
 	e.Message = health.Reword(e.Message)
 	neverReported := len(t.Events) > 1 && t.Events[len(t.Events)-2].Status == core.TaskAssigned
-	if neverReported && e.Reason == "REASON_EXECUTOR_TERMINATED" && !t.WasDropped() {
+	if neverReported && e.Reason == core.ReasonExecutorTerminated && !t.WasDropped() {
 		e.Message += " before sending its first message; check that dewar-shim and dewar-executor are installed on this agent at the scheduler's --shim and --executor paths"
 	}
 	switch {
