@@ -196,7 +196,7 @@ func (s *Scheduler) Unplaceable(job *task.Job) (reason string) {
 
 // WaitCauses reports what delays the replacement of a job's tasks (see core.Leader.WaitCauses). The only
 // error is store.ErrNotLeading.
-func (s *Scheduler) WaitCauses(_ context.Context, job core.Key) (held map[string]v1.Cause, err error) {
+func (s *Scheduler) WaitCauses(job core.Key) (held map[string]v1.Cause, err error) {
 	if !s.withLeader(func(l *core.Leader, _ *core.State) { held = l.WaitCauses(time.Now(), job) }) {
 		return nil, errNotLeading
 	}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"time"
@@ -192,7 +191,7 @@ func (s *Service) addDropBackoffs(v *jobView, instances []v1.Instance) {
 	if !mayBackOff || s.config.Loop.WaitCauses == nil {
 		return
 	}
-	causes, err := s.config.Loop.WaitCauses(context.Background(), v.Key)
+	causes, err := s.config.Loop.WaitCauses(v.Key)
 	if err != nil {
 		return
 	}

@@ -94,7 +94,7 @@ type Loop struct {
 
 	// WaitCauses returns, by task ID, why the replacement of a job's tasks is blocked, or why its pending
 	// tasks may not preempt others.
-	WaitCauses func(context.Context, core.Key) (map[string]v1.Cause, error)
+	WaitCauses func(core.Key) (map[string]v1.Cause, error)
 }
 
 // Service implements the scheduler's operations. It is safe for concurrent use.

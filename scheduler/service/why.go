@@ -32,7 +32,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	}
 	held := map[string]v1.Cause{}
 	if s.config.Loop.WaitCauses != nil {
-		held, err = s.config.Loop.WaitCauses(ctx, key)
+		held, err = s.config.Loop.WaitCauses(key)
 		if err != nil {
 			return v1.Why{}, s.node.classify(err)
 		}

@@ -20,7 +20,7 @@ func TestWhyOfSuspendedPreemption(t *testing.T) {
 		}
 	})
 	s.config.Loop = Loop{
-		WaitCauses: func(context.Context, core.Key) (map[string]v1.Cause, error) {
+		WaitCauses: func(core.Key) (map[string]v1.Cause, error) {
 			return map[string]v1.Cause{pending.ID: {Code: v1.CausePreemptionSuspended, Message: reason}}, nil
 		},
 		Vetoes: func(context.Context, *core.Task) (place.Vetoes, error) { return place.Vetoes{Agents: 2}, nil },

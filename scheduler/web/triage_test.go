@@ -205,7 +205,7 @@ func TestStartIsOneRow(t *testing.T) {
 // The list explains as many pending jobs as "dewar job list", also if they do not wait for capacity.
 func TestJobsPageExplainsHeldJobs(t *testing.T) {
 	var f *fixture
-	f = newFixture(t, service.Loop{WaitCauses: func(_ context.Context, key core.Key) (map[string]v1.Cause, error) {
+	f = newFixture(t, service.Loop{WaitCauses: func(key core.Key) (map[string]v1.Cause, error) {
 		causes := map[string]v1.Cause{}
 		f.Store.View(func(s *core.State) {
 			for _, pending := range s.TasksOf(key) {
