@@ -18,6 +18,7 @@ type observerClient interface {
 	service.UsageReader
 	service.VolumeReader
 	service.TaskExplainer
+	service.OverviewReader
 }
 
 // newObserverClient returns nil if access to the observers is not configured.

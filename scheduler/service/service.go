@@ -58,6 +58,9 @@ type Config struct {
 	// Explainer explains tasks on agents; nil if that is not configured.
 	Explainer TaskExplainer
 
+	// Overviews reads the processes of tasks on agents; nil if that is not configured.
+	Overviews OverviewReader
+
 	Log *slog.Logger // may be nil
 }
 

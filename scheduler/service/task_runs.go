@@ -10,8 +10,8 @@ import (
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
-// overviewReader is a TaskExplainer that also reads the processes of a task.
-type overviewReader interface {
+// OverviewReader reads the processes of a task on its host.
+type OverviewReader interface {
 	ReadOverview(ctx context.Context, host string, container taskdir.Container) (taskview.Overview, error)
 }
 
@@ -31,16 +31,15 @@ func (s *Service) TaskRuns(ctx context.Context, p Principal, id string) (v1.Task
 	if err := p.Authorize(Read, key); err != nil {
 		return v1.TaskRuns{}, err
 	}
-	observers, isConfigured := s.config.Explainer.(overviewReader)
 	switch {
 	case t == nil || t.Agent == "":
 		return v1.TaskRuns{}, errorf(NotFound, "", "task %s has not been placed on a host, or has expired", task.Quote(id))
-	case !isConfigured:
+	case s.config.Overviews == nil:
 		return v1.TaskRuns{}, errorf(NotFound, "", "access to observers is not configured")
 	}
 	var overview taskview.Overview
 	read := func(ctx context.Context, host string, c taskdir.Container) (err error) {
-		overview, err = observers.ReadOverview(ctx, host, c)
+		overview, err = s.config.Overviews.ReadOverview(ctx, host, c)
 		return err
 	}
 	container := taskdir.Container{Agent: t.Agent, Framework: framework, Executor: t.ExecutorID()}

@@ -15,7 +15,7 @@ import (
 )
 
 // fakeOverviews stands in for the observers. host1 is unreachable, and that of host2 is older than 0.14.
-type fakeOverviews struct{ fakeHosts }
+type fakeOverviews struct{}
 
 func (*fakeOverviews) ReadOverview(_ context.Context, host string, _ taskdir.Container) (taskview.Overview, error) {
 	process := taskview.ProcessOverview{Name: "web", ExitReason: "private output"}
@@ -35,7 +35,7 @@ func TestTaskRuns(t *testing.T) {
 	runs := []v1.ProcessRun{{Process: "web", Run: 3, State: "SUCCESS", Uptime: 1.5}}
 	for name, c := range map[string]struct {
 		principal  Principal
-		observers  TaskExplainer
+		observers  OverviewReader
 		instance   int
 		want       []v1.ProcessRun
 		isNotFound bool // clients would retry Unavailable, which would delay a deployment
@@ -49,7 +49,7 @@ func TestTaskRuns(t *testing.T) {
 	} {
 		var id string
 		s.store.View(func(state *core.State) { id = state.Instances[core.Slot{Job: webKey, Instance: c.instance}].Task })
-		s.config.Explainer = c.observers
+		s.config.Overviews = c.observers
 		got, err := s.TaskRuns(t.Context(), c.principal, id)
 		var failure *Error
 		switch {
