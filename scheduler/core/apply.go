@@ -195,10 +195,17 @@ func (s *State) nextTimer() (timer, bool) {
 		if next.number == 0 {
 			return next, true
 		}
-		if t := s.Tasks[next.name]; t != nil && t.Until.Equal(next.at) {
+		if t := s.Tasks[next.name]; t != nil && s.isTimerOf(t, next) {
 			return next, true
 		}
 		s.timers.removeFirst()
 	}
 	return timer{}, false
+}
+
+// isTimerOf reports whether a timer is that of a task's current deadline. One from before the task was renumbered
+// (newOldTask) has the same time. But a node that has loaded a snapshot since lacks it, and would fire simultaneous
+// timers in another order.
+func (s *State) isTimerOf(t *Task, timer timer) bool {
+	return t.Until.Equal(timer.at) && (timer.number == t.Number || s.Format < renumberedTimerFormat)
 }
