@@ -145,9 +145,13 @@ func (h *history) mayOverlap(j *job) bool {
 
 // checkDuplicates checks that an instance has several tasks only until an overlap has passed its watch.
 func (h *history) checkDuplicates(j *job, tasks []*Task) {
-	newest := tasks[len(tasks)-1]
+	isUnproven := func(t *Task) bool { return h.mayBeOnWatch(j, t) || t.health().CrashLoop != "" }
+	first, last := tasks[0], tasks[len(tasks)-1]
+	// "While the new task of an update does not serve, the old revision keeps running" (scheduler/updates.md).
+	oldWasReplaced := h.assigned[last.ID].Revision < h.assigned[first.ID].Revision
+	awaitsNewTask := isUnproven(last) || (oldWasReplaced && isUnproven(first))
 	rollingBack := j.isUpdating() && j.rolledBack() // the newest task may be waiting for its turn to stop
-	if len(tasks) > 2 || !h.mayOverlap(j) || (!h.mayBeOnWatch(j, newest) && newest.health().CrashLoop == "" && !rollingBack) {
+	if len(tasks) > 2 || !h.mayOverlap(j) || (!awaitsNewTask && !rollingBack) {
 		h.suspect(2*time.Minute, "one instance has the tasks %v", tasks)
 	}
 }

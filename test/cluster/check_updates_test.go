@@ -498,7 +498,7 @@ func (h *history) fitsWithoutUnplaced(j *job, u *deployment, f v1.UpdateFailure,
 		}
 		return len(h.lacks(sibling.Host, j.Key, f.Instance, u.target, occupies)) == 0
 	}
-	return fitsAt(sibling.Launched) || fitsAt(f.At)
+	return !h.isExcluded(sibling.Host, j, u.target) && (fitsAt(sibling.Launched) || fitsAt(f.At))
 }
 
 // inheritsCapacity reports whether an older task of the same instance has left the host of t since some time.
