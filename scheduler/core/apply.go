@@ -203,7 +203,7 @@ func (s *State) nextTimer() (timer, bool) {
 	return timer{}, false
 }
 
-// isTimerOf reports whether a timer is that of a task's current deadline. One from before the task was renumbered
+// isTimerOf reports whether a timer belongs to a task's current deadline. One from before the task was renumbered
 // (newOldTask) has the same time. But a node that has loaded a snapshot since lacks it, and would fire simultaneous
 // timers in another order.
 func (s *State) isTimerOf(t *Task, timer timer) bool {

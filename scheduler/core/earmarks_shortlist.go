@@ -12,7 +12,7 @@ import (
 // those. Which earmarks bind a task depends on its instance and on the time, so this file errs toward listing
 // an agent.
 
-// shortlists are those of one queue.
+// shortlists holds the two shortlists of a queue.
 type shortlists struct {
 	// awaitingOwnOffer is for tasks before their freedOfferDue, to which no rollback or fallback earmark yields.
 	// In a large update, those are on most agents.

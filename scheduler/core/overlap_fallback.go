@@ -4,7 +4,7 @@ import "time"
 
 // The new task of an overlap may never serve, as after a typo in a constraint. The instance then depends on its
 // old task for start_timeout, and without limit after a pause, an abort, or a failure without a rollback. So while
-// the new task does not serve, an old task that has exited is replaced, in the same way as that of a held instance
+// the new task does not serve, an old task that has exited is replaced, in the same way as during a hold
 // (update_held_exit.go):
 //
 //	#1 RUNNING, revision 1   #2 STARTING, revision 2   the overlap has begun
@@ -14,7 +14,7 @@ import "time"
 //
 // Unlike a hold, an overlap can outlast its update, and the tasks of both revisions may keep exiting. The instance
 // therefore stores the old revision and its backoff in a Fallback. Only an update that rolls forward creates one.
-// The overlap of a drain or a restart has two equal tasks, and that of a rollback an old task that has failed.
+// In a drain or a restart, both tasks are equal, and in a rollback, the old revision has failed.
 //
 // The leader gives the new task the first choice of capacity (overlap_fallback_leader.go).
 

@@ -18,7 +18,7 @@ func (s *State) isSuperfluous(t *Task) bool {
 }
 
 // retryFallback requests offers for a task that has ceased to be superfluous, because the new task of its instance
-// no longer serves. The arguments are those of taskModified.
+// no longer serves. old and current are as in taskModified.
 func (l *Leader) retryFallback(old, current *Task) {
 	if !old.Listed() || current.Listed() {
 		return
@@ -56,7 +56,7 @@ func (l *Leader) yieldsToNewTask(now time.Time, t *Task) bool {
 }
 
 // isKeptForNewTask reports whether an earmark of an instance has what a task of the new revision has freed, and
-// config is that of the instance's Fallback.
+// config is the revision of the instance's Fallback.
 func (s *State) isKeptForNewTask(e *earmark, config *Config) bool {
 	inst := s.Instances[e.slot]
 	if e.kind != replacementEarmark || e.config == config || inst == nil || inst.Fallback == nil {

@@ -4,8 +4,8 @@ import "slices"
 
 // The index (bucket.go) leads a search to the agents with enough free resources, but knows nothing of earmarks,
 // because those depend on the task. While many services of a full cluster are updated, most free resources are
-// earmarked. Each attempt to place a waiting task would then visit hundreds of agents in vain, and both the number
-// of attempts and that of the agents grow with the cluster.
+// earmarked. Each attempt to place a waiting task would then visit hundreds of agents in vain, and both the attempts
+// and the agents grow in number with the cluster.
 //
 // So after such a search, the task's queue gets a shortlist of the agents on which it might fit despite the earmarks.
 // Later searches add the agents that have changed since, and fail at once if the task fits on none of the list.
