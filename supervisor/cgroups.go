@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -65,6 +66,10 @@ func newTaskCgroups(t taskContext, recordUnkillable func([]machine.UnkillablePro
 
 var errNoCgroups = errors.New("the task runs without cgroups (see \"dewar inspect\" for the reason)")
 
+// errWaitsForSpace marks a setup that has failed only because the task's disk is full. It does not apply under
+// Mesos, where a failed task can move to another host.
+var errWaitsForSpace = errors.New("the task waits for disk space")
+
 // open loads the location of the task's cgroups, if they were created earlier. They no longer
 // exist after a reboot or after systemd has removed their scope.
 func (cg *taskCgroups) open(bootID string) {
@@ -108,7 +113,7 @@ func (cg *taskCgroups) setUp(ctx context.Context, shimPid int) (denied []machine
 	cg.shimPid = shimPid
 	cg.created = false
 	if err := cg.ensureCreated(); err != nil {
-		if fresh && len(cg.machine.Live()) == 0 {
+		if fresh && len(cg.machine.Live()) == 0 && !errors.Is(err, errWaitsForSpace) {
 			return []machine.Record{machine.Denied{Reason: err.Error()}}
 		}
 		cg.config.logf("cannot fully set up the task's cgroups: %v", err)
@@ -116,9 +121,6 @@ func (cg *taskCgroups) setUp(ctx context.Context, shimPid int) (denied []machine
 	}
 	if cg.tree == nil {
 		return nil
-	}
-	if err := cg.oom.watch(); err != nil {
-		cg.config.logf("OOM kills are detected only when a process exits: %v", err)
 	}
 	for _, id := range cg.machine.Live() {
 		makeLeaf := cgroup.Group.Create
@@ -155,6 +157,9 @@ func (cg *taskCgroups) ensureCreated() error {
 		cg.initWeights()
 		if err := cg.limitTask(); err != nil {
 			return err
+		}
+		if err := cg.oom.watch(); err != nil {
+			cg.config.logf("OOM kills are detected only when a process exits: %v", err)
 		}
 	}
 	cg.reportUnenforced()
@@ -256,7 +261,11 @@ func (cg *taskCgroups) choosePlace() error {
 			return err
 		}
 	}
-	if err := groups.Write(cg.config.Dir); err != nil {
+	err := groups.Write(cg.config.Dir)
+	if disk.IsFull(err) && !cg.config.isUnderMesos() {
+		return fmt.Errorf("%w: %w", errWaitsForSpace, err)
+	}
+	if err != nil {
 		return err
 	}
 	if groups.Used() {

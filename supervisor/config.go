@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -100,4 +101,10 @@ func (c *Config) crashPoint(name string) {
 	if c.Crash != nil {
 		c.Crash(name)
 	}
+}
+
+// isUnderMesos reports whether the task has the session file, which only an executor creates.
+func (c *Config) isUnderMesos() bool {
+	_, err := os.Lstat(c.Dir.Session())
+	return err == nil
 }

@@ -3,7 +3,6 @@ package supervisor
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -62,7 +61,7 @@ func (l *diskLimit) countsConsole() bool {
 	if saved, found, _ := sandbox.ReadDiskUsage(l.config.Dir); found { // openQuota reports an error
 		return saved.Console
 	}
-	if _, err := os.Lstat(l.config.Dir.Session()); err != nil { // only an executor creates it
+	if !l.config.isUnderMesos() {
 		return false
 	}
 	return slices.ContainsFunc(l.launch.Task.Processes, func(p task.Process) bool {

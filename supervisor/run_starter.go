@@ -82,7 +82,11 @@ func (s *runStarter) writeSpec(id task.RunID) error {
 		s.config.logf("%v", err) // the run may not need it
 	}
 	s.disk.prepareLogs(&spec, id.Process)
-	if err := s.cgroups.prepareRun(&spec, id); err != nil {
+	err = s.cgroups.prepareRun(&spec, id)
+	if errors.Is(err, errWaitsForSpace) {
+		return err
+	}
+	if err != nil {
 		return errors.New(err.Error()) // hide the errno: ENOSPC from a cgroup is not about the disk
 	}
 	if err := client.CreateRunDir(s.config.Dir, id); err != nil {
