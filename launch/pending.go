@@ -76,6 +76,23 @@ func (p *Pending) TakenOver() bool {
 	return err == nil && !os.SameFile(file, p.file)
 }
 
+// Unlock makes the mark look like that of a process that has died, until Relock. Another operation on the
+// task can then adopt the mark, and cancels it when it has finished. p may be nil.
+func (p *Pending) Unlock() error {
+	if p == nil {
+		return nil
+	}
+	return p.lock.Unlock()
+}
+
+// Relock undoes Unlock. The caller must hold the lock of the name. p may be nil.
+func (p *Pending) Relock() error {
+	if p == nil {
+		return nil
+	}
+	return p.lock.Relock()
+}
+
 // SetAside frees the ID of a finished task by giving its directory a temporary name. The error is a
 // *filelock.HeldError if a shim or supervisor is running. A second call does nothing.
 func (p *Pending) SetAside() error {

@@ -34,6 +34,10 @@ var (
 		name: "restart", stops: "old", starts: []string{"old"},
 		command: func(*shop) []string { return []string{"restart", "shop"} },
 	}
+	replaceOperation = switchOperation{
+		name: "replace", stops: "old", starts: []string{"old", "new"},
+		command: func(s *shop) []string { return s.deployArgs("new") },
+	}
 	undoOperation = switchOperation{
 		name: "undo", stops: "bad", starts: []string{"old"},
 		command: func(s *shop) []string { return s.deployArgs("bad", "--atomic") },
@@ -50,10 +54,7 @@ var switchOperations = []switchOperation{
 	restartOperation,
 	undoOperation,
 	foregroundOperation,
-	{
-		name: "replace", stops: "old", starts: []string{"old", "new"},
-		command: func(s *shop) []string { return s.deployArgs("new") },
-	},
+	replaceOperation,
 	{
 		name: "atomic with an ID", flags: []string{"--task-id", "shop"}, stops: "old", starts: []string{"old", "new"},
 		command: func(s *shop) []string { return s.deployArgs("new", "--atomic", "--task-id", "shop") },
@@ -87,15 +88,23 @@ type switchTrial struct {
 // switchFault breaks something that the operations need. The shops of a private host share some faults,
 // so both functions must be repeatable.
 type switchFault struct {
-	name       string
-	begin, end func(*switchTrial)
-	isEarly    bool // it begins before the commands do
+	name        string
+	begin, end  func(*switchTrial)
+	isEarly     bool // it begins before the commands do
+	needsWorker bool // a replacement in the foreground fails
 }
 
 var descriptorFault = switchFault{
 	name:  "descriptors",
 	begin: func(tr *switchTrial) { tr.limitDescriptors(0) },
 	end:   func(tr *switchTrial) { tr.limitDescriptors(1024) },
+}
+
+var missingShimFault = switchFault{
+	name:        "missing shim",
+	begin:       func(tr *switchTrial) { must(tr.t, os.RemoveAll(filepath.Join(tr.libexec, "dewar-shim"))) },
+	end:         func(tr *switchTrial) { tr.linkProgram("dewar-shim") },
+	needsWorker: true,
 }
 
 var switchFaults = []switchFault{
@@ -117,10 +126,11 @@ var switchFaults = []switchFault{
 		begin: func(tr *switchTrial) { fillInodes(tr.t, "/run") },
 		end:   func(tr *switchTrial) { removeFillers(tr.t, "/run") },
 	},
+	missingShimFault,
 	{
-		name:  "missing shim",
-		begin: func(tr *switchTrial) { must(tr.t, os.RemoveAll(filepath.Join(tr.libexec, "dewar-shim"))) },
-		end:   func(tr *switchTrial) { tr.linkProgram("dewar-shim") },
+		name:  "few blocks", // enough to create a task, but not to start it
+		begin: func(tr *switchTrial) { fillBlocksExcept(tr.t, tr.root, 32<<10) },
+		end:   func(tr *switchTrial) { removeFillers(tr.t, tr.root) },
 	},
 }
 
@@ -245,7 +255,9 @@ func TestVersionStartsAfterFault(t *testing.T) {
 			onPrivateHost(t, func(t *testing.T) {
 				var trials []*switchTrial
 				for _, op := range switchOperations {
-					trials = append(trials, newSwitchTrial(newSmallShop(t), op))
+					if !fault.needsWorker || op.name != foregroundOperation.name {
+						trials = append(trials, newSwitchTrial(newSmallShop(t), op))
+					}
 				}
 				forEach := func(step func(*switchTrial)) {
 					for _, tr := range trials {
@@ -306,7 +318,7 @@ func TestStopCancelsStartDuringFault(t *testing.T) {
 	needs.Root(t)
 	t.Parallel()
 	onPrivateHost(t, func(t *testing.T) {
-		for _, op := range []switchOperation{restartOperation, undoOperation} {
+		for _, op := range []switchOperation{restartOperation, undoOperation, foregroundOperation} {
 			tr := newSwitchTrial(newSmallShop(t), op)
 			tr.start(op.command(tr.shop))
 			tr.findPerformer()
@@ -324,20 +336,66 @@ func TestStopCancelsStartDuringFault(t *testing.T) {
 	})
 }
 
-// A pipeline gets its failure, and the service returns nevertheless.
-func TestCommandDoesNotWaitForLastingFault(t *testing.T) {
+// A pipeline gets its failure. The service returns when the fault ends, or by another operation.
+func TestLastingFault(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t)
 	t.Parallel()
+	brokenShimFault := switchFault{begin: func(tr *switchTrial) {
+		missingShimFault.begin(tr)
+		must(tr.t, os.WriteFile(filepath.Join(tr.libexec, "dewar-shim"), []byte("#!/bin/sh\nexit 1\n"), 0o755))
+	}}
+	// withIntactPrograms returns a remedy that runs a command from another installation.
+	withIntactPrograms := func(command func(*switchTrial) []string) func(*switchTrial) {
+		return func(tr *switchTrial) {
+			tr.env = append(tr.env, "DEWAR_LIBEXEC="+programs.Dir(tr.t))
+			tr.startJob(command(tr)...).finish(0)
+		}
+	}
+	restart := withIntactPrograms(func(*switchTrial) []string { return []string{"restart", "shop"} })
+	resume := withIntactPrograms(func(*switchTrial) []string { return []string{"resume", "--all"} })
+	deployFix := withIntactPrograms(func(tr *switchTrial) []string { return tr.deployArgs("fix", "--atomic") })
+	goBack := withIntactPrograms(func(tr *switchTrial) []string {
+		return []string{"start", "--replace", filepath.Base(string(tr.stopping))}
+	})
+	cases := []struct {
+		op     switchOperation
+		fault  switchFault
+		remedy func(*switchTrial)
+		want   string
+	}{
+		{restartOperation, descriptorFault, descriptorFault.end, "old"},
+		{undoOperation, descriptorFault, descriptorFault.end, "old"},
+		{restartOperation, descriptorFault, resume, "old"},
+		{restartOperation, missingShimFault, restart, "old"},
+		{restartOperation, brokenShimFault, deployFix, "fix"},
+		{replaceOperation, brokenShimFault, goBack, "old"},
+		{replaceOperation, descriptorFault, deployFix, "fix"},
+		{undoOperation, descriptorFault, deployFix, "fix"},
+		{undoOperation, missingShimFault, resume, "old"},
+	}
 	onPrivateHost(t, func(t *testing.T) {
-		tr := newSwitchTrial(newSmallShop(t), restartOperation)
-		tr.start(tr.command(tr.shop))
-		tr.findPerformer()
-		tr.stopUnder(descriptorFault)
-		tr.signal(syscall.SIGCONT)
-		checkContains(t, "the output", tr.job.finish(111), "too many open files", "continues in the background")
-		descriptorFault.end(tr)
-		tr.expectOneVersion()
+		var trials []*switchTrial
+		for _, tc := range cases {
+			tr := newSwitchTrial(newSmallShop(t), tc.op)
+			tr.start(tr.command(tr.shop))
+			tr.findPerformer()
+			tr.stopUnder(tc.fault)
+			tr.signal(syscall.SIGCONT)
+			trials = append(trials, tr)
+		}
+		for i, tr := range trials {
+			checkContains(t, "the output", tr.job.finish(111), "continues in the background")
+			cases[i].remedy(tr)
+			descriptorFault.end(tr)
+		}
+		for i, tr := range trials {
+			wait.Until(t, "the first worker to exit", func() bool { return !isRunning(tr.performer) })
+			tr.starts = []string{cases[i].want}
+			tr.expectOneVersion()
+			tr.dewar(0, "resume", "--all") // nothing is left that would start another
+			tr.expectOneVersion()
+		}
 	})
 }
 

@@ -93,6 +93,15 @@ func fillBlocks(t *testing.T, dir string) {
 	}
 }
 
+// fillBlocksExcept is fillBlocks, but leaves some bytes free.
+func fillBlocksExcept(t *testing.T, dir string, free int64) {
+	fillBlocks(t, dir)
+	filler := filepath.Join(dir, ".filler")
+	info, err := os.Stat(filler)
+	must(t, err)
+	must(t, os.Truncate(filler, info.Size()-free))
+}
+
 // fillInodes takes the free inodes of a small disk.
 func fillInodes(t *testing.T, dir string) {
 	for i := range smallDiskInodes {

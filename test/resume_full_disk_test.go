@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,23 +18,25 @@ import (
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
-// waitingResumes returns how many processes on this host wait for space to resume a task.
-func (s *shop) waitingResumes() (count int) {
+// findWaitingResumes returns the processes on this host that wait for space to resume a task.
+func (s *shop) findWaitingResumes() (pids []int) {
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range dirs {
 		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), manage.DeferredResumeOperation) {
-			count++
+			pid, _ := strconv.Atoi(filepath.Base(dir))
+			pids = append(pids, pid)
 		}
 	}
-	return count
+	return pids
 }
 
 func (s *shop) awaitWaitingResumes(want int) {
 	s.t.Helper()
-	wait.Until(s.t, fmt.Sprint(want, " waiting resumes"), func() bool { return s.waitingResumes() == want })
+	wait.Until(s.t, fmt.Sprint(want, " waiting resumes"), func() bool { return len(s.findWaitingResumes()) == want })
 }
 
 // shutDownOld deploys version "old", and stops it as a shutdown does.
@@ -99,6 +105,18 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 			s.awaitWaitingResumes(0)
 			s.expect(false)
 		},
+		"new task": func(s *shop) {
+			for _, pid := range s.findWaitingResumes() { // so that it cannot be first
+				must(s.t, syscall.Kill(pid, syscall.SIGSTOP))
+			}
+			removeFillers(s.t, s.root)
+			s.dewar(0, "run", slices.DeleteFunc(s.deployArgs("new")[1:], func(arg string) bool { return arg == "--replace" })...)
+			for _, pid := range s.findWaitingResumes() {
+				must(s.t, syscall.Kill(pid, syscall.SIGCONT))
+			}
+			s.awaitWaitingResumes(0)
+			s.expect(true, "new starts", "new serves")
+		},
 		"replacement": func(s *shop) {
 			lock := s.lock() // so that the deployment competes with the resume
 			removeFillers(s.t, s.root)
@@ -124,6 +142,53 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 	}
 }
 
+// A script may hold a lock or a pipe while it resumes.
+func TestWaitingResumeKeepsNoDescriptor(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShop(t)
+		s.shutDownOld()
+		fillBlocks(t, s.root)
+		r, w, err := os.Pipe()
+		must(t, err)
+		cmd := exec.Command(programs.Path(t, "dewar"), "resume", "--all", "--root", s.root)
+		cmd.Env = s.env
+		cmd.ExtraFiles = slices.Repeat([]*os.File{w}, 7)
+		if cmd.Run() == nil {
+			t.Fatal("the resume has succeeded")
+		}
+		must(t, w.Close())
+		must(t, r.SetReadDeadline(time.Now().Add(wait.DefaultTimeout)))
+		if _, err := io.ReadAll(r); err != nil {
+			t.Errorf("the pipe is still open: %v", err)
+		}
+		s.awaitWaitingResumes(1)
+	})
+}
+
+// A worker that retries must not use up the time for which a shutdown waits for workers.
+func TestSystemdShutdownDuringFault(t *testing.T) {
+	needs.Systemd(t)
+	needs.Root(t)
+	s := newStatefulShop(t)
+	s.isolation = "cgroup"
+	s.inScope = true
+	m := manager{t: t, dir: "/run/systemd/system"}
+	m.install("system", s.root)
+	tr := newSwitchTrial(s, undoOperation)
+	tr.start(tr.command(s))
+	tr.findPerformer()
+	tr.stopUnder(descriptorFault)
+	tr.signal(syscall.SIGCONT)
+	tr.job.awaitOutput("retrying")
+	m.systemctl("stop", "dewar-tasks.service")
+	checkContains(t, "the output", tr.job.finish(111), "the host is shutting down")
+	m.systemctl("start", "dewar-tasks.service", "dewar-resume.service")
+	s.expectOnly("old")
+}
+
 func TestSystemdResumeOnFullDisk(t *testing.T) {
 	needs.Systemd(t)
 	needs.Root(t)
@@ -147,7 +212,7 @@ func TestSystemdResumeOnFullDisk(t *testing.T) {
 
 	bootOnFullDisk()
 	m.systemctl("stop", "dewar-tasks.service")
-	if s.waitingResumes() != 0 {
+	if len(s.findWaitingResumes()) != 0 {
 		t.Fatal("the resume still waits after a shutdown")
 	}
 

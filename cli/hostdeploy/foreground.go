@@ -3,7 +3,6 @@ package hostdeploy
 import (
 	"context"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/launch"
@@ -13,6 +12,8 @@ import (
 // ReplaceInForeground implements --replace in the foreground. It stops the previous task, and creates
 // the directory of the new one. It does not lock the name, so it cannot use a launch.Handover.
 func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Request, l task.Launch) (dir task.Dir, err error) {
+	d.Controller.Turn = &tasks.Turn{}
+	defer func() { d.Controller.Turn = nil }()
 	create := func() (err error) {
 		dir, err = launch.CreateDir(request.Root, l, func(partial task.Dir) error {
 			if err := d.Images.PopulateSandbox(ctx, partial, l); err != nil {
@@ -27,21 +28,6 @@ func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Reque
 		err = d.Controller.Retry(ctx, create)
 	}
 	return dir, err
-}
-
-// StartInForeground starts a new task. If ReplaceInForeground has stopped another one for it, it retries
-// after every error.
-func (d *Deployer) StartInForeground(ctx context.Context, dir task.Dir, programs launch.Programs) error {
-	if !d.hasStopped {
-		return launch.StartInForeground(dir, programs)
-	}
-	return d.Controller.Retry(ctx, func() error {
-		err := launch.StartInForeground(dir, programs)
-		if cmdutil.ExitCode(tasks.WrapLaunchError(err)) == cmdutil.ExitSystem {
-			return tasks.Retryable(err)
-		}
-		return err
-	})
 }
 
 // stopForGood stops the previous task, if there is one. If the new task reuses its ID, it also removes it.
@@ -59,7 +45,10 @@ func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *t
 	}
 	d.warnAboutReusedDigests(v, &l.Task)
 	d.reportChangedPorts(v, l, request.Ports)
-	if err := d.Controller.StopBeforeStart(ctx, dir, nil, tasks.KillOptions{Reason: replaceReason}); err != nil {
+	if deferral, err := launch.DeferResume(dir); err == nil { // it fails for another user's task, as the stop does
+		d.Controller.Turn.Deferral = &deferral
+	}
+	if err := d.Controller.StopBeforeStart(ctx, dir, tasks.KillOptions{Reason: replaceReason}); err != nil {
 		return err
 	}
 	d.hasStopped = d.hasStopped || !v.Finished()
@@ -67,6 +56,7 @@ func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *t
 		d.printOldSandbox(dir)
 		return nil
 	}
+	d.Controller.Turn.Deferral = nil // the removal would cancel it
 	err = d.Controller.Remove(ctx, dir)
 	if mounts.IsMounted(err) {
 		return d.Controller.FreeID(ctx, dir)

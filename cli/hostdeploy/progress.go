@@ -86,7 +86,7 @@ func (d *Deployer) reportEarlierDeployment(request launch.Request, name string) 
 // stopWithProgress stops a marked task, and reports what delays that.
 func stopWithProgress(ctx context.Context, c *tasks.Controller, p *launch.Pending, opts tasks.KillOptions) error {
 	defer tasks.ReportProgress(c.IO, p.Dir, func() []string { return nil })()
-	return c.StopBeforeStart(ctx, p.Dir, p, opts)
+	return c.StopBeforeStart(ctx, p.Dir, opts)
 }
 
 // reportInterrupt makes Ctrl-C print that an operation continues, until stop is called. The signal still

@@ -48,7 +48,7 @@ type restorationResult struct {
 
 // Run stops the current task and starts the target, unless that is the current task.
 func (r *Restoration) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error) {
-	r.controller = &tasks.Controller{IO: streams.Redirect(streams.ErrOut, streams.ErrOut), Getenv: os.Getenv}
+	r.controller = &tasks.Controller{IO: streams.Redirect(streams.ErrOut, streams.ErrOut), Getenv: os.Getenv, Turn: &tasks.Turn{Marks: r.heldMarks}}
 	r.marks = make(map[task.Dir]*launch.Pending)
 	r.result.ID = filepath.Base(string(r.Target))
 	if err := launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{}); err != nil { // the caller's unit may be stopped
@@ -57,6 +57,7 @@ func (r *Restoration) Run(ctx context.Context, streams *cmdutil.IOStreams) (any,
 	lock, err := r.lockName(ctx)
 	if err == nil {
 		defer lock.Close()
+		r.controller.Turn.NameLocks = []*os.File{lock}
 		err = r.startTarget(ctx)
 	}
 	r.result.Canceled = errors.Is(err, tasks.ErrStartCanceled)
@@ -114,7 +115,7 @@ func (r *Restoration) startTarget(ctx context.Context) error {
 	if err := restore(ctx, r.controller, target, nil, r.reason(), r.heldMarks()...); err != nil {
 		return err
 	}
-	return r.controller.Retry(ctx, func() error { return r.startHeldProcesses(ctx) }, r.heldMarks()...)
+	return r.controller.Retry(ctx, func() error { return r.startHeldProcesses(ctx) })
 }
 
 // startHeldProcesses starts the processes of the target that a user had stopped, as deploying that
@@ -151,7 +152,7 @@ func (r *Restoration) stopCurrent(ctx context.Context) error {
 	if len(r.marks) == 0 { // nothing has been stopped or canceled yet
 		err = takeOver()
 	} else {
-		err = r.controller.Retry(ctx, takeOver, r.heldMarks()...)
+		err = r.controller.Retry(ctx, takeOver)
 	}
 	if err != nil || current == nil {
 		return err

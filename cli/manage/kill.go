@@ -101,7 +101,7 @@ dewar-orphans.timer runs --orphans every minute.`,
 // appeared and no worker is left. The end of its scope would stop such a task permanently.
 func (o *killOptions) killForShutdown(ctx context.Context) error {
 	o.Reason = cmp.Or(o.Reason, "host is shutting down")
-	worker.TerminateInScopes(DeferredResumeOperation) // their tasks are resumed after the boot
+	worker.AnnounceShutdown()
 	dirs, err := launch.ScopedTasks()
 	if err != nil {
 		return err

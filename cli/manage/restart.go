@@ -87,14 +87,15 @@ func (r *Restart) Run(ctx context.Context, streams *cmdutil.IOStreams) (_ any, e
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, pending.Close()) }()
+	controller.Turn = &tasks.Turn{NameLocks: worker.Locks(ctx), Marks: func() []*launch.Pending { return []*launch.Pending{pending} }}
 	stop := tasks.KillOptions{Reason: taskdir.RestartReason, Shutdown: true}
-	if err := controller.StopBeforeStart(ctx, r.Dir, pending, stop); err != nil {
+	if err := controller.StopBeforeStart(ctx, r.Dir, stop); err != nil {
 		return nil, err
 	}
-	if err := controller.Retry(ctx, func() error { return reactivate(ctx, controller, pending) }, pending); err != nil {
+	if err := controller.Retry(ctx, func() error { return reactivate(ctx, controller, pending) }); err != nil {
 		return nil, err
 	}
-	return nil, controller.ResumePending(ctx, r.Dir, tasks.RequestTimeout, r.JSON, pending)
+	return nil, controller.ResumePending(ctx, r.Dir, tasks.RequestTimeout, r.JSON)
 }
 
 // reactivate makes a task that a restart has stopped active again, unless its mark is canceled.

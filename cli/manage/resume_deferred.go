@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"syscall"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -25,7 +23,7 @@ import (
 const DeferredResumeOperation = "deferred-resume"
 
 // DeferredResume resumes one task when there is space. It ends early if its Deferral is canceled, if another
-// command starts, replaces or removes the task, and at SIGTERM.
+// command starts, replaces or removes the task, and at a shutdown.
 type DeferredResume struct {
 	Dir      task.Dir
 	Deferral launch.Deferral
@@ -46,7 +44,7 @@ func awaitsResume(dir task.Dir) bool {
 }
 
 // deferTask defers the resume of a task if that has failed with cause for lack of space. It returns cause,
-// together with any error of its own.
+// joined with any error from deferring.
 func (o *resumeOptions) deferTask(dir task.Dir, cause error) error {
 	if !lacksSpace(filepath.Dir(string(dir)), cause) || !awaitsResume(dir) {
 		return cause
@@ -84,12 +82,9 @@ func (d *DeferredResume) Run(ctx context.Context, streams *cmdutil.IOStreams) (a
 	if err := d.enterScope(ctx, streams); err != nil {
 		return nil, err
 	}
-	// An attempt is never interrupted, so that a shutdown finds the task that it starts.
-	waitCtx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
-	defer stop()
 	worker.Release(ctx, nil)
 	c := &tasks.Controller{IO: streams, Getenv: os.Getenv}
-	for d.awaitSpace(waitCtx) {
+	for d.awaitSpace(ctx) {
 		if err := d.attempt(ctx, c); !lacksSpace(d.root(), err) {
 			return nil, err
 		}
@@ -113,7 +108,7 @@ func (d *DeferredResume) enterScope(ctx context.Context, streams *cmdutil.IOStre
 // awaitSpace reports whether an attempt is due, or else that none is wanted any more. It takes no lock,
 // so that other commands can act on the task meanwhile.
 func (d *DeferredResume) awaitSpace(ctx context.Context) bool {
-	for cmdutil.Sleep(ctx, tasks.RetryInterval) {
+	for worker.Sleep(ctx, tasks.RetryInterval) {
 		if d.Deferral.Canceled() {
 			return false
 		}

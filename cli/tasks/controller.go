@@ -28,11 +28,14 @@ const (
 type Controller struct {
 	IO     *cmdutil.IOStreams
 	Getenv func(string) string
+
+	// Turn is set during an operation that stops a task in order to start one. Retry requires it.
+	Turn *Turn
 }
 
 // WithIO returns a copy of c that prints to streams.
 func (c *Controller) WithIO(streams *cmdutil.IOStreams) *Controller {
-	return &Controller{IO: streams, Getenv: c.Getenv}
+	return &Controller{IO: streams, Getenv: c.Getenv, Turn: c.Turn}
 }
 
 // Programs returns the paths of the shim and the supervisor.

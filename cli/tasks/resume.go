@@ -134,7 +134,7 @@ func (c *Controller) RetryWhileLocked(ctx context.Context, dir task.Dir, change 
 			return err // another command has started or removed it
 		}
 		if attempt == maxAttempts {
-			return Retryable(err)
+			return retryable(err)
 		}
 		if attempt == 1 {
 			c.IO.Logf("waiting for the previous supervisor of task %s to exit", filepath.Base(string(dir)))
@@ -179,10 +179,17 @@ func (c *Controller) resumeTask(ctx context.Context, dir task.Dir, timeout time.
 // waitForSupervisor waits up to timeout for a new supervisor to respond. On a busy host it starts
 // late, so it gets another BootTimeout unless it has failed meanwhile.
 func (c *Controller) waitForSupervisor(ctx context.Context, dir task.Dir, timeout time.Duration) error {
+	starts := 0
 	call := func(timeout time.Duration) error {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return c.Call(ctx, dir, control.PathStatus, nil, nil)
+		return launch.Call(ctx, dir, control.PathStatus, nil, nil, func() error {
+			starts++
+			if c.Turn != nil && starts > maxShimStarts { // Retry takes over, and lets other operations go first
+				return shimExitedError(dir)
+			}
+			return c.ShimStarter(ctx, dir)()
+		})
 	}
 	start := time.Now()
 	err := call(timeout)

@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/worker"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -23,7 +23,7 @@ import (
 const RetryInterval = time.Second
 
 // maxCommandWait is how long a command waits for a fault to end before it fails, and leaves the work to its
-// worker. It waits for disk space without a limit.
+// worker, if it has one. It waits for disk space without a limit.
 const maxCommandWait = 30 * time.Second
 
 // classifiedError is an error for which the state of the task, and not its cause, decides whether to retry.
@@ -34,8 +34,8 @@ type classifiedError struct {
 
 func (e *classifiedError) Unwrap() error { return e.error }
 
-// Retryable marks an error as one after which Retry continues, whatever its cause.
-func Retryable(err error) error { return &classifiedError{error: err, retry: true} }
+// retryable marks an error as one after which Retry continues, whatever its cause.
+func retryable(err error) error { return &classifiedError{error: err, retry: true} }
 
 // IsRetryable reports whether err is a failure of the host, which may end.
 func IsRetryable(err error) bool {
@@ -47,8 +47,8 @@ func IsRetryable(err error) bool {
 }
 
 // Retry calls step until it no longer fails because of the host, as for lack of space or descriptors. It
-// ends with ErrStartCanceled if another command stops one of the marked tasks. It ignores nil marks.
-func (c *Controller) Retry(ctx context.Context, step func() error, marks ...*launch.Pending) error {
+// ends with ErrStartCanceled if another command cancels the Turn.
+func (c *Controller) Retry(ctx context.Context, step func() error) error {
 	err := step()
 	switch {
 	case !IsRetryable(err):
@@ -59,54 +59,78 @@ func (c *Controller) Retry(ctx context.Context, step func() error, marks ...*lau
 		c.IO.Logf("the service may be down; retrying until this error ends: %v", err)
 	}
 	firstFailure := time.Now()
-	for IsRetryable(err) && cmdutil.Sleep(ctx, RetryInterval) {
-		if err := checkMarks(marks); err != nil {
-			return err
-		}
+	for IsRetryable(err) {
 		if !disk.IsFull(err) && time.Since(firstFailure) > maxCommandWait {
-			worker.Release(ctx, fmt.Errorf("%w; the service may be down; the operation continues in the background until this error ends", err))
+			if !worker.Release(ctx, fmt.Errorf("%w; the service may be down; the operation continues in the background until this error ends", err)) {
+				return err
+			}
+			c.Turn.isUnattended = true
+		}
+		if waitErr := c.awaitNextAttempt(ctx); waitErr != nil {
+			return waitErr
 		}
 		err = step()
 	}
 	return err
 }
 
-// StopBeforeStart stops a task gracefully, and waits until it has finished. It fails if a failed attempt is
-// known to have left the task running, and otherwise behaves like Retry. mark is this process's mark of the
-// task, or nil.
-func (c *Controller) StopBeforeStart(ctx context.Context, dir task.Dir, mark *launch.Pending, opts KillOptions) error {
-	opts.keepPending = mark != nil
-	var stopErr error
-	isAttemptDue := true // false until it is known what the last attempt has done
-	return c.Retry(ctx, func() error {
-		if isAttemptDue {
-			stopErr = c.stop(ctx, dir, opts)
+// awaitNextAttempt returns an error if there must be none.
+func (c *Controller) awaitNextAttempt(ctx context.Context) error {
+	if c.Turn.isUnattended {
+		if err := c.Turn.yield(); err != nil {
+			return err
 		}
+	}
+	if !worker.Sleep(ctx, RetryInterval) {
+		return context.Cause(ctx)
+	}
+	if c.Turn.isUnattended {
+		if err := c.Turn.regain(); err != nil {
+			return err
+		}
+	}
+	return c.Turn.check()
+}
+
+// StopBeforeStart stops a task gracefully, and waits until it has finished. It behaves like Retry, but ends if
+// the task turns out to be running without a stop: either none has begun, or someone has started it again.
+func (c *Controller) StopBeforeStart(ctx context.Context, dir task.Dir, opts KillOptions) error {
+	opts.keepPending = c.Turn.Marks != nil
+	var stopErr error
+	checkStopping := func() error {
+		v, err := ReadComplete(dir)
+		if err != nil || opts.MustStop || v.Finished() || v.Stopping() {
+			return err
+		}
+		return &classifiedError{error: stopErr, retry: false}
+	}
+	return c.Retry(ctx, func() error {
+		if stopErr != nil {
+			if err := checkStopping(); err != nil {
+				return err
+			}
+		}
+		stopErr = c.stop(ctx, dir, opts)
 		if cmdutil.ExitCode(stopErr) != cmdutil.ExitSystem {
 			return stopErr
 		}
-		v, err := ReadComplete(dir)
-		isAttemptDue = err == nil
-		if err != nil {
-			return err
-		}
-		return &classifiedError{error: stopErr, retry: opts.MustStop || v.Finished() || v.Stopping()}
-	}, mark)
+		return cmp.Or(checkStopping(), retryable(stopErr))
+	})
 }
 
 // ResumePending is Resume for a task that this process has just made active. It behaves like Retry for as
 // long as the task has neither a shim nor a supervisor; a shim retries by itself.
-func (c *Controller) ResumePending(ctx context.Context, dir task.Dir, timeout time.Duration, asJSON bool, marks ...*launch.Pending) error {
+func (c *Controller) ResumePending(ctx context.Context, dir task.Dir, timeout time.Duration, asJSON bool) error {
 	return c.Retry(ctx, func() error {
 		resumeErr := c.Resume(ctx, []task.Dir{dir}, timeout, asJSON)
 		if cmdutil.ExitCode(resumeErr) != cmdutil.ExitSystem {
 			return resumeErr
 		}
 		if v, err := ReadComplete(dir); err == nil && v.Unsupervised() {
-			return Retryable(resumeErr)
+			return retryable(resumeErr)
 		}
 		return resumeErr
-	}, marks...)
+	})
 }
 
 // ReadComplete is like Read, but fails if a shortage has left the view incomplete.

@@ -14,18 +14,18 @@ import (
 
 // AnyInScope reports whether a worker of this user runs in a systemd scope. It may be about to start a
 // task there.
-func AnyInScope() bool { return len(findInScopes(StepName)) > 0 }
+func AnyInScope() bool { return len(findInScopes()) > 0 }
 
-// TerminateInScopes sends SIGTERM to this user's workers for an operation that run in a systemd scope.
-func TerminateInScopes(operation string) {
-	for _, pid := range findInScopes(StepName, operation) {
-		_ = syscall.Kill(pid, syscall.SIGTERM) // it may have exited
+// AnnounceShutdown tells this user's workers in systemd scopes that the host is shutting down; see Sleep.
+func AnnounceShutdown() {
+	for _, pid := range findInScopes() {
+		_ = syscall.Kill(pid, shutdownSignal) // it may have exited
 	}
 }
 
-// findInScopes returns the PIDs of this user's workers in systemd scopes whose arguments begin with args.
-func findInScopes(args ...string) (pids []int) {
-	prefix := []byte(programName + "\x00" + strings.Join(args, "\x00") + "\x00")
+// findInScopes returns the PIDs of this user's workers in systemd scopes.
+func findInScopes() (pids []int) {
+	prefix := []byte(programName + "\x00" + StepName + "\x00")
 	dirs, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
 	for _, dir := range dirs {
 		if comm, _ := os.ReadFile(dir + "/comm"); string(comm) != "exe\n" { // reading the cmdline of a stuck process can block

@@ -146,7 +146,8 @@ func serve(op Operation, s *sender, locks []*os.File) error {
 		ErrOut:  writerFunc(func(text string) { s.send(message{Stderr: text}) }),
 		Verbose: in.Verbose,
 	}
-	response, runErr := op.Run(context.WithValue(context.Background(), senderKey{}, s), streams)
+	ctx := context.WithValue(context.Background(), sessionKey{}, newSession(s, locks))
+	response, runErr := op.Run(ctx, streams)
 	closeAll(locks) // before the caller's next command needs them
 	encoded, err := json.Marshal(response)
 	if err != nil {
@@ -154,18 +155,6 @@ func serve(op Operation, s *sender, locks []*os.File) error {
 	}
 	s.sendResult(encoded, runErr)
 	return runErr
-}
-
-// senderKey is the key of the *sender in the context of an Operation.
-type senderKey struct{}
-
-// Release makes Call return err, which may be nil, while the operation continues with its locks. Any
-// further output is lost, and so is the result. ctx must derive from that of Operation.Run; outside a
-// worker, Release does nothing.
-func Release(ctx context.Context, err error) {
-	if s, ok := ctx.Value(senderKey{}).(*sender); ok {
-		s.sendResult(nil, err)
-	}
 }
 
 // sender sends messages to the command.

@@ -27,3 +27,12 @@ func LockRange(f *os.File, start, size int64, onWait func()) error {
 	}
 	return nil
 }
+
+// UnlockRanges releases all that LockRange has locked through f.
+func UnlockRanges(f *os.File) error {
+	lk := syscall.Flock_t{Type: syscall.F_UNLCK, Whence: io.SeekStart}
+	if err := fcntlRetry(int(f.Fd()), setOFDLock, &lk); err != nil {
+		return &os.PathError{Op: "unlock", Path: f.Name(), Err: err}
+	}
+	return nil
+}

@@ -59,6 +59,20 @@ func Lock(path string) (*RecordLock, error) {
 	}
 }
 
+// Unlock releases the lock, but keeps the file open for Relock.
+func (l *RecordLock) Unlock() error { return l.set("unlock", syscall.F_UNLCK) }
+
+// Relock undoes Unlock. It fails if another process holds the lock.
+func (l *RecordLock) Relock() error { return l.set("lock", syscall.F_WRLCK) }
+
+func (l *RecordLock) set(op string, lockType int16) error {
+	lk := syscall.Flock_t{Type: lockType, Whence: io.SeekStart}
+	if err := fcntlRetry(l.fd, syscall.F_SETLK, &lk); err != nil {
+		return sys.NewPathError(op, l.path, err)
+	}
+	return nil
+}
+
 // Close releases the lock.
 func (l *RecordLock) Close() error {
 	if err := syscall.Close(l.fd); err != nil {
