@@ -101,6 +101,9 @@ type earmark struct {
 	// precedesExit is set if the task that frees the resources is still active.
 	precedesExit bool
 
+	// isForFallback is set on a replacement earmark that only the old task of an overlap needs.
+	isForFallback bool
+
 	// used is set on a preemption earmark once this Decision has placed a task of the owner on the
 	// agent. The earmark then entitles no further task; see bindingOn.
 	used bool

@@ -6,7 +6,8 @@ import "time"
 // may be capacity, or a fixed port, for only one of them, and the update may be the fix for the old one's exits.
 // So the new task has the first choice:
 //
-//   - While it is pending and may fit, the old task is not placed (yieldsToNewTask).
+//   - While it is pending and may fit, the old task is not placed (yieldsToNewTask). During the update, that includes
+//     the new tasks of the other instances in flight, to which the old task's earmark yields too.
 //   - What a task of the new revision has freed stays earmarked for the next, also during its backoff
 //     (isKeptForNewTask).
 //   - While it serves, the old task is not needed (isSuperfluous).
@@ -28,20 +29,32 @@ func (l *Leader) retryFallback(old, current *Task) {
 	}
 }
 
-// yieldsToNewTask reports whether a pending task is the old task of an overlap whose new task is pending too, and
-// either fits now or may fit into what the last old task has just freed.
+// yieldsToNewTask reports whether a pending task is the old task of an overlap, and must wait because a new task
+// mayGoFirst. That is the new task of its own instance, or the next one that the job's update is waiting for.
 func (l *Leader) yieldsToNewTask(now time.Time, t *Task) bool {
-	s := l.state
-	inst := s.Instances[t.Slot()]
+	inst := l.state.Instances[t.Slot()]
 	if !inst.isFallbackTask(t) {
 		return false
 	}
-	next := s.Tasks[inst.Task]
+	var sibling *Task
+	for i, other := range l.earmarks.firstInLine[t.Job] {
+		isAwaited := i != t.Instance && l.state.isAwaitedInOverlap(other.Slot(), l.state.Config(other))
+		if isAwaited && (sibling == nil || other.Number < sibling.Number) {
+			sibling = other
+		}
+	}
+	return l.mayGoFirst(now, l.state.Tasks[inst.Task], t) || l.mayGoFirst(now, sibling, t)
+}
+
+// mayGoFirst reports whether next, which may be nil, is pending, and either fits now or may fit into what the
+// ancestor of old has just freed.
+func (l *Leader) mayGoFirst(now time.Time, next, old *Task) bool {
+	s := l.state
 	if !next.isPending() || !s.mayPlace(next) || l.awaitedSibling(next) != nil {
 		return false
 	}
 	config := s.Config(next)
-	if last := s.placedAncestor(t); last != nil {
+	if last := s.placedAncestor(old); last != nil {
 		due := last.Since().Add(offerSettleTime)
 		anywhere, homes := l.needAnywhere(config)
 		if now.Before(due) && l.pool.CouldTake(now, anywhere, last.Agent, homes, l.usedAtLastOffer) {
@@ -53,6 +66,12 @@ func (l *Leader) yieldsToNewTask(now time.Time, t *Task) bool {
 	need.Avoid = l.excludedFor(now, next)
 	need.Earmarked = l.bindingOn(now, next.Slot(), config)
 	return l.pool.Fits(now, need)
+}
+
+// isAwaitedInOverlap reports whether an instance is in flight with a Fallback, and config is the revision of its update.
+func (s *State) isAwaitedInOverlap(slot Slot, config *Config) bool {
+	inst := s.Instances[slot]
+	return inst != nil && inst.Fallback != nil && inst.isInFlight() && config == s.Jobs[slot.Job].latestConfig()
 }
 
 // isKeptForNewTask reports whether an earmark of an instance has what a task of the new revision has freed, and
@@ -73,5 +92,16 @@ func (l *Leader) earmarkForFallbackTask(now time.Time, slot Slot) bool {
 		return false
 	}
 	last := l.state.placedAncestor(t)
-	return last != nil && (l.hasEarmarkOn(last) || l.earmarkFromAncestor(now, t))
+	if last == nil {
+		return false
+	}
+	if l.hasEarmarkOn(last) {
+		return true
+	}
+	if !l.earmarkFromAncestor(now, t) {
+		return false
+	}
+	cached := l.earmarks.replaced[slot].list
+	cached[len(cached)-1].isForFallback = true
+	return true
 }

@@ -154,6 +154,11 @@ func TestNewTaskOfOverlapHasFirstChoice(t *testing.T) {
 		{name: "a host joins, and the old revision has the higher priority",
 			before: restartless(overlapping()+", priority: 10", "3", "v1"), after: restartless(overlapping(), "3", "v2"),
 			events: timeline{10 * time.Second: crashFirstHost, 3 * time.Minute: addHost, 5 * time.Minute: hasLaunched(2)}, readyAtEnd: "v2"},
+		{name: "it needs what the old task of another instance has freed",
+			before:     restartless("instances: 2, "+overlapping(), "0.9", "v1"),
+			after:      restartless("instances: 2, "+overlapping("batch_size: 2", "start_timeout: 1m"), "1.9", "v2 ready=25s"),
+			events:     timeline{10 * time.Second: inSequence(exitOld, waitFor(100*time.Millisecond), exitOld), 5 * time.Minute: hasLaunched(4)},
+			readyAtEnd: "v2 v2"},
 		{name: "backoff of the new task", before: restartless(tolerant, "3", "v1"), after: restartless(tolerant, "3", "v2 ready=20s"),
 			events: timeline{time.Minute: exitOld, 70 * time.Second: exitNew, 80 * time.Second: exitNew, 5 * time.Minute: hasLaunched(4)}, readyAtEnd: "v2"},
 	})
