@@ -1,6 +1,7 @@
 package test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -127,11 +128,6 @@ var switchFaults = []switchFault{
 		end:   func(tr *switchTrial) { removeFillers(tr.t, "/run") },
 	},
 	missingShimFault,
-	{
-		name:  "few blocks", // enough to create a task, but not to start it
-		begin: func(tr *switchTrial) { fillBlocksExcept(tr.t, tr.root, 32<<10) },
-		end:   func(tr *switchTrial) { removeFillers(tr.t, tr.root) },
-	},
 }
 
 // userLimitFault takes away all of a resource that the programs of a user share.
@@ -311,6 +307,32 @@ func crashWithPendingNotification(t *testing.T) {
 		resumes[i].finish(0)
 		tr.expectOneVersion()
 	}
+}
+
+// The space that is left decides at which of its files the new task fails.
+func TestReplacementOnNearlyFullDisk(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		var trials []*switchTrial
+		for free := int64(4 << 10); free <= 60<<10; free += 4 << 10 {
+			tr := newSwitchTrial(newSmallShop(t), replaceOperation)
+			tr.name = fmt.Sprintf("%d KB free", free>>10)
+			tr.start(tr.command(tr.shop))
+			tr.findPerformer()
+			tr.stopUnder(switchFault{begin: func(*switchTrial) { fillBlocksExcept(t, tr.root, free) }})
+			tr.signal(syscall.SIGCONT)
+			trials = append(trials, tr)
+		}
+		time.Sleep(faultDuration)
+		for _, tr := range trials {
+			removeFillers(t, tr.root)
+		}
+		for _, tr := range trials {
+			tr.expectOneVersion()
+		}
+	})
 }
 
 func TestStopCancelsStartDuringFault(t *testing.T) {
