@@ -2,7 +2,6 @@ package hosts
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -141,9 +140,7 @@ func TestRestartFreesFullDisk(t *testing.T) {
 func (h *host) fillDisk() string {
 	h.t.Helper()
 	path := filepath.Join(h.root, ".fill")
-	if err := os.WriteFile(path, make([]byte, 36<<20), 0o600); !errors.Is(err, unix.ENOSPC) {
-		h.t.Fatalf("fill the disk: %v", err)
-	}
+	load.FillDisk(h.t, path)
 	return path
 }
 
