@@ -45,11 +45,7 @@ func TestFullExt4RejectsRootsRestart(t *testing.T) {
 	})
 	h.start(h.service("old", ""), "--wait")
 	pid := h.waitForServer("old")
-	fill := h.root + "/.fill"
-	// The large write of fillDisk can fail while megabytes are left.
-	if exec.Command("dd", "if=/dev/zero", "of="+fill, "bs=4k", "count=8k").Run() == nil {
-		t.Fatal("the disk is not full")
-	}
+	fill := h.fillDisk()
 	h.wantRestartsRejected(pid)
 	h.must(os.Remove(fill))
 	wait.Until(t, "ext4 to release the blocks", func() bool { return os.WriteFile(fill, make([]byte, 1<<20), 0o600) == nil })
