@@ -48,7 +48,11 @@ type restorationResult struct {
 
 // Run stops the current task and starts the target, unless that is the current task.
 func (r *Restoration) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error) {
-	r.controller = &tasks.Controller{IO: streams.Redirect(streams.ErrOut, streams.ErrOut), Getenv: os.Getenv, Turn: &tasks.Turn{Marks: r.heldMarks}}
+	r.controller = &tasks.Controller{
+		IO:     streams.Redirect(streams.ErrOut, streams.ErrOut),
+		Getenv: os.Getenv,
+		Turn:   &tasks.Turn{Marks: r.heldMarks},
+	}
 	r.marks = make(map[task.Dir]*launch.Pending)
 	r.result.ID = filepath.Base(string(r.Target))
 	if err := launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{}); err != nil { // the caller's unit may be stopped
