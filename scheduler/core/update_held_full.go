@@ -23,15 +23,8 @@ func (p *updatePlanner) suitableFullAgents() (suitable map[string]bool) {
 			continue
 		}
 		var freed []place.Resources
-		for _, id := range ids {
-			t := p.state.Tasks[id]
-			if !p.mayMakeRoom(t) {
-				continue
-			}
-			p.rollout.wakeAt(p.now, p.now.Add(placementTime)) // the tasks of other jobs cause no examination
-			if t.isLive() && !p.reconciler.unreported[id] && !p.isProtectedVictim(t) {
-				freed = append(freed, resourcesOf(p.state.Config(t)))
-			}
+		for _, t := range p.stoppableTasks(ids) {
+			freed = append(freed, resourcesOf(p.state.Config(t)))
 		}
 		if p.pool.FitsInsteadOf(need, agent, freed) {
 			initMap(&suitable)
@@ -39,6 +32,28 @@ func (p *updatePlanner) suitableFullAgents() (suitable map[string]bool) {
 		}
 	}
 	return suitable
+}
+
+// stoppableTasks returns those tasks of one agent that are known to run, and that the update could stop or preempt
+// together. The sla_policy of a job limits how many of its tasks can be preempted.
+func (p *updatePlanner) stoppableTasks(ids []string) []*Task {
+	var own, victims []*Task
+	for _, id := range ids {
+		t := p.state.Tasks[id]
+		if !p.mayMakeRoom(t) {
+			continue
+		}
+		p.rollout.wakeAt(p.now, p.now.Add(placementTime)) // the tasks of other jobs cause no examination
+		if !t.isLive() || p.reconciler.unreported[id] {
+			continue
+		}
+		if t.Job == p.job.Key {
+			own = append(own, t)
+		} else if p.state.isPreemptible(t) && !p.state.isImmune(t, p.now) {
+			victims = append(victims, t)
+		}
+	}
+	return append(own, p.stops.allowedTogether(victims, forReplacement)...)
 }
 
 // mayMakeRoom reports whether a task is active, and either belongs to a held instance of the update or is outranked
@@ -51,9 +66,4 @@ func (p *updatePlanner) mayMakeRoom(t *Task) bool {
 		return slices.Contains(p.rollout.holds.instances, t.Instance)
 	}
 	return canPreempt(&p.job.latestConfig().Job, &p.state.Config(t).Job)
-}
-
-// isProtectedVictim reports whether a task belongs to another job, and cannot be preempted now.
-func (p *updatePlanner) isProtectedVictim(t *Task) bool {
-	return t.Job != p.job.Key && (!p.state.isPreemptible(t) || p.state.isImmune(t, p.now))
 }

@@ -93,6 +93,7 @@ func TestHoldWhenFullHostReturns(t *testing.T) {
 	filling := func(fields, version string) string {
 		return sizedService(fields+", "+staysPut, "cpu: 7.99, ram: 4064MB, disk: 64MB", version)
 	}
+	twoGuardedHalves := sizedService("instances: 2, tier: preemptible, sla_policy: {count: 1}, "+staysPut, "cpu: 3.99, ram: 2016MB, disk: 64MB", "")
 	partition := inSequence(func(f fixture) { f.Host("host2").Partition() }, waitFor(2*time.Minute))
 	loseFilledHost := func(tier string) func(fixture) {
 		return inSequence(addKnownLargeHost, func(f fixture) { f.create("filler", filling("tier: "+tier, "")) }, partition)
@@ -107,6 +108,9 @@ func TestHoldWhenFullHostReturns(t *testing.T) {
 			prepare: inSequence(addKnownLargeHost, waitFor(time.Minute), partition), events: afterFailover, readyAtEnd: "v2"},
 		{name: "no victim", before: small, after: large, prepare: loseFilledHost("preferred"), events: afterFailover,
 			status: 1, fewest: 1, readyAtEnd: "v1"},
+		{name: "the victims' policy allows too few", before: small, after: large, events: afterFailover,
+			prepare: inSequence(addKnownLargeHost, func(f fixture) { f.create("filler", twoGuardedHalves) }, partition),
+			status:  1, fewest: 1, readyAtEnd: "v1"},
 		{name: "too large for that host too", before: small, after: restartless("tier: preferred", "9", "v2"),
 			prepare: loseFilledHost("preemptible"), events: afterFailover, status: 1, fewest: 1, readyAtEnd: "v1"},
 	})
