@@ -42,10 +42,14 @@ func (l *Leader) earmarkForHolds(now time.Time, d *Decision) {
 //     the update would skip the sibling instead of waiting for the next host to join.
 //   - The task of another job's update, which may have been waiting for the same host. It first looks for
 //     another; see otherOffersDue.
+//   - The task of any other service, if the owner isOverdueHold.
 func (l *Leader) mayUseHoldEarmark(now time.Time, e *earmark, slot Slot, config *Config) bool {
 	job := l.state.Jobs[slot.Job]
-	if job == nil || job.Update == nil {
+	if job == nil {
 		return false
+	}
+	if job.Update == nil {
+		return config.Job.Service && l.isOverdueHold(now, e.slot)
 	}
 	if slot.Job == e.slot.Job {
 		isKept := !job.Update.removes(slot.Instance)

@@ -46,6 +46,24 @@ func (l *Leader) isBlockedHold(slot Slot) bool {
 	return r != nil && inst != nil && inst.Held && slices.Contains(r.holds.blockage.instances, slot.Instance)
 }
 
+// isOverdueHold reports whether an instance is blocked, and has outlasted its first start_timeout. Its wait may have
+// no limit, so its earmarks must not keep another service down. Before then, it schedules a recheck for that time.
+func (l *Leader) isOverdueHold(now time.Time, slot Slot) bool {
+	if !l.isBlockedHold(slot) {
+		return false
+	}
+	t := l.state.Tasks[l.state.Instances[slot].Task]
+	if t == nil {
+		return false
+	}
+	due := t.Events[0].At.Add(time.Duration(l.state.Jobs[slot.Job].updateConfig().StartTimeout))
+	if now.Before(due) {
+		l.recheckAt(now, due)
+		return false
+	}
+	return true
+}
+
 // awaitsPolicy reports whether the pending task of a blocked instance must not fail at start_timeout.
 func (l *Leader) awaitsPolicy(now time.Time, t *Task) bool {
 	job := l.state.Jobs[t.Job]

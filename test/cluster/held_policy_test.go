@@ -73,3 +73,25 @@ func TestBlockedHoldFails(t *testing.T) {
 			prepare: drainLargeHost, events: block, fewest: 1, readyAtEnd: "v2 v2"},
 	})
 }
+
+// The host of api crashes while a coordinator blocks the hold of web. Only the host that is kept for web has capacity.
+func TestBlockedHoldYieldsToServices(t *testing.T) {
+	needs.Time(t)
+	createAPI := inSequence(addHost, func(f fixture) { f.create("api", checked("instances: 1", "3", "v1")) })
+	prepare := inSequence(createAPI, addKnownLargeHost, dewar("cluster drain host3"))
+	block := inSequence(setCoordinator(false), dewar("cluster activate host3"))
+	crashAPI := func(f fixture) { f.Tasks(api)[0].Host.Crash() }
+	blocked := func(name, startTimeout string, events timeline) release {
+		fields := "sla_policy: {" + byCoordinator + "}, update_config: {sla_aware: true, start_timeout: " + startTimeout + "}"
+		return release{name: name, before: checked("instances: 1", "3", "v1"), after: checked(fields, "6", "v2"),
+			command: "job update", prepare: prepare, events: events, fewest: 1, readyAtEnd: "v1"}
+	}
+	runReleases(t, []release{
+		blocked("after start_timeout", "1m", timeline{10 * time.Second: block, 3 * time.Minute: crashAPI, 280 * time.Second: apiServes("v1")}),
+		blocked("at start_timeout", "4m", timeline{
+			10 * time.Second:  inSequence(block, crashAPI),
+			230 * time.Second: apiServes(""),
+			250 * time.Second: apiServes("v1"),
+		}),
+	})
+}
