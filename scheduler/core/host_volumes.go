@@ -13,12 +13,12 @@ func HasHostData(j *task.Job) bool {
 	return !j.Everywhere && len(j.Task.Storage) == 0 && j.PinnedBy() != ""
 }
 
-// previousAgent returns the agent that a pending task prefers because of its host volumes, or "".
-// The task waits for an offer of that agent until the returned time, because the resources of its
-// ancestor take a moment to be offered again.
+// previousAgent returns the agent that a pending task prefers, because it has host volumes or
+// returnsToItsHost, or else "". The task waits for an offer of that agent until the returned time,
+// because the resources of its ancestor take a moment to be offered again.
 func previousAgent(l *Leader, now time.Time, t *Task) (agent string, until time.Time) {
 	s := l.state
-	if !HasHostData(&s.Config(t).Job) {
+	if !HasHostData(&s.Config(t).Job) && !s.returnsToItsHost(t) {
 		return "", time.Time{}
 	}
 	ancestor := s.placedAncestor(t)

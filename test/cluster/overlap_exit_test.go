@@ -164,6 +164,34 @@ func TestNewTaskOfOverlapHasFirstChoice(t *testing.T) {
 	})
 }
 
+// The new task fits only on the large host, once a batch task there has finished.
+func TestOldTaskOfOverlapReturnsToItsHost(t *testing.T) {
+	needs.Time(t)
+	occupyLargeHost := inSequence(addKnownLargeHost, func(f fixture) {
+		f.Dewar("job", "create", f.JobFile("batch", "instances: 1"+onlyHost2+", "+taskOf("cpu: 4", "cmdline: work status=0 exit=3m")))
+		time.Sleep(10 * time.Second)
+	})
+	before := restartless(overlapping(), "2", "v1")
+	oldRunsOn := func(host string) func(fixture) {
+		return func(f fixture) {
+			if got := f.taskWith("v1").Host.Name; got != host {
+				f.Errorf("the old task runs on %s, want %s", got, host)
+			}
+		}
+	}
+	breakFirstHost := func(f fixture) { f.Host("host1").Break(cluster.NoSandbox) }
+	runReleases(t, []release{
+		{name: "one exit", before: before, after: restartless(overlapping(), "7", "v2"), prepare: occupyLargeHost,
+			events: at(20*time.Second, inSequence(oldIsReplaced, oldRunsOn("host1"))), readyAtEnd: "v2"},
+		{name: "unless it cannot start there", before: before, after: overlapTooLarge, prepare: occupyLargeHost,
+			events: timeline{20 * time.Second: inSequence(breakFirstHost, exitOld), 35 * time.Second: oldRunsOn("host2")},
+			status: 1, readyAtEnd: "v1"},
+		{name: "unless it keeps exiting there", before: before, after: overlapTooLarge, prepare: occupyLargeHost,
+			events: timeline{20 * time.Second: exitOldTwice, 80 * time.Second: oldRunsOn("host2")},
+			status: 1, readyAtEnd: "v1"},
+	})
+}
+
 func TestOldTaskOfOverlapIsNotReplaced(t *testing.T) {
 	needs.Time(t)
 	twoOld := restartless("instances: 2, "+overlapping(), "0.5", "v1")
