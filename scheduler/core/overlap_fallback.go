@@ -110,6 +110,32 @@ func (ap *applier) replaceFallbackTask(job *Job, next *Task) {
 	ap.queueTask(ap.newOldTask(job, next, fallback.Revision, fallback.Task))
 }
 
+// isReturnedNewTask reports whether an active task has the new revision of an overlap, but a Number below First.
+// It was considered lost when replaceFallbackTask raised First, and its host has returned since. Unless it is
+// renumbered, it is killed as superseded, although it may be the only task of its revision that serves.
+func (inst *Instance) isReturnedNewTask(t *Task) bool {
+	isNew := inst.Fallback != nil && t.Revision == inst.Revision && t.Revision != inst.Fallback.Revision
+	return isNew && t.Number < inst.First && t.KillReason == ""
+}
+
+// renumberNewTasks orders the active tasks of an overlap's new revision after its old task. Their own order stays,
+// because killDuplicates chooses by it.
+func (ap *applier) renumberNewTasks(slot Slot, active []*Task) {
+	inst := *ap.Instances[slot]
+	inst.First = ap.TasksCreated + 1
+	ap.Instances[slot] = &inst
+	for _, t := range active {
+		if t.Revision != inst.Revision || t.KillReason != "" {
+			continue
+		}
+		ap.TasksCreated++
+		renumbered := *t
+		renumbered.Number = ap.TasksCreated
+		ap.putTask(t.ID, &renumbered)
+	}
+	ap.touched = append(ap.touched, slot)
+}
+
 // addFallbacks gives a Fallback to the overlaps that a forward update has begun in an earlier format, unless their
 // old task is gone.
 func (ap *applier) addFallbacks() {

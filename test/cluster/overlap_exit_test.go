@@ -192,6 +192,24 @@ func TestOldTaskOfOverlapReturnsToItsHost(t *testing.T) {
 	})
 }
 
+// The old task is replaced while the new one is lost. That one becomes ready too late to be started again.
+func TestNewTaskOfOverlapReturnsFromPartition(t *testing.T) {
+	needs.Time(t)
+	runReleases(t, []release{{
+		name:    "after the old task was replaced",
+		before:  overlapOld,
+		after:   restartless(overlapping("watch: 10s", "start_timeout: 3m"), "6", "v2 ready=150s"),
+		prepare: addKnownLargeHost,
+		events: timeline{
+			10 * time.Second:  func(f fixture) { f.Host("host2").Partition() },
+			110 * time.Second: exitOld,
+			170 * time.Second: func(f fixture) { f.Host("host2").Recover() },
+			5 * time.Minute:   hasLaunched(3),
+		},
+		readyAtEnd: "v2",
+	}})
+}
+
 func TestOldTaskOfOverlapIsNotReplaced(t *testing.T) {
 	needs.Time(t)
 	twoOld := restartless("instances: 2, "+overlapping(), "0.5", "v1")
