@@ -84,6 +84,21 @@ func (s *State) chooseFallback(slot Slot, predecessor *Task) *Fallback {
 	return &Fallback{Revision: predecessor.Revision, ShortRuns: inst.ShortRuns}
 }
 
+// mayBlockFix reports whether t, which may be nil, has replaced the old task of an overlap, and runs without serving,
+// while the new task does not serve either. It may never become ready, and occupy the only capacity for a fix. So the
+// next update stops it. The Fallback stays, and gets another task after the fix has had the first choice.
+func (s *State) mayBlockFix(t *Task) bool {
+	if t == nil || s.rollingBack(t.Job) {
+		return false
+	}
+	inst := s.Instances[t.Slot()]
+	if !inst.isFallbackTask(t) || !s.reliesOnFallback(inst) || inst.Fallback.Task == "" {
+		return false
+	}
+	runs := t.Status == TaskStarting || t.Status == TaskRunning
+	return runs && !t.Listed()
+}
+
 // recordFallbackExit records the exit of an old task in inst, the caller's copy of its instance. The exit causes
 // the usual backoff if it isUnrequested, but never counts against an update.
 func (ap *applier) recordFallbackExit(inst *Instance, t *Task, previous Status, r Reported, isUnrequested bool) {

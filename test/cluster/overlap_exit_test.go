@@ -257,6 +257,25 @@ func TestOtherOverlapsAreNotRestored(t *testing.T) {
 	}
 }
 
+// The host has capacity for one task, and the replacement of the old one has taken it without becoming ready.
+func TestFixReplacesUnreadyOldTaskOfOverlap(t *testing.T) {
+	needs.Time(t)
+	deploy := func(cpu string) func(fixture) {
+		return func(f fixture) {
+			f.Dewar("job", "update", f.JobFile("web", restartless(overlapping(), cpu, "v2 ready=5s")))
+		}
+	}
+	afterAbort := func(next func(fixture), fourMinutesLater string) timeline {
+		return timeline{time.Minute: inSequence(abortUpdate, exitOld), 70 * time.Second: next, 310 * time.Second: serves(fourMinutesLater)}
+	}
+	runReleases(t, []release{
+		{name: "it fits", before: restartless(overlapping(), "3", "v1 ready=never"), after: overlapTooLarge,
+			events: afterAbort(deploy("3"), "v2"), status: 1, readyAtEnd: "v2"},
+		{name: "it does not fit, so the old revision starts again", before: restartless(overlapping(), "3", "v1 ready=30s"), after: overlapTooLarge,
+			events: afterAbort(deploy("10"), "v1"), status: 1, readyAtEnd: "v1"},
+	})
+}
+
 // The old task is in its backoff when the next update begins, so only the broken revision runs.
 func TestLaterUpdateKeepsOldRevisionOfOverlap(t *testing.T) {
 	needs.Time(t)
