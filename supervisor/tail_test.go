@@ -90,6 +90,7 @@ func TestErrorBeforeShutdown(t *testing.T) {
 		"in logfmt":                {"ts=1 level=error msg=db7|ts=1 level=info msg=bye", 0, "ts=1 level=error msg=db7"},
 		"between tabs":             {"1.5\terror\tno db7|1.5\tinfo\tbye", 0, "1.5 error no db7"},
 		"as a number":              {`{"level":50,"msg":"no db7"}|{"level":30,"msg":"bye"}`, 0, "no db7"},
+		"routine line with error":  {`{"s":"E","msg":"no metrics"}|{"s":"I","msg":"exiting","error":"no db7"}`, 0, "no metrics […] exiting: no db7"},
 		"adjacent in JSON":         {`{"s":"F","msg":"no db7"}|{"s":"F","msg":"aborting"}`, 0, "no db7 […] aborting"},
 	} {
 		run := machine.Run{Tail: linesUpToError(strings.ReplaceAll(c.output, "|", "\n")+"\n", c.oldLines)}

@@ -140,7 +140,7 @@ func FindFinalError(lines []string, isFinal func(i int) bool) (e FinalError, ok 
 	if !ok {
 		return FinalError{}, false
 	}
-	if levelOf(lines[last]) > routineLevel { // it may be the cause, after a harmless error
+	if !isRoutine(lines[last]) { // it may be the cause, after a harmless error
 		e.End = max(e.End, last+1)
 	}
 	logged := lines[e.First:e.End]
@@ -152,6 +152,11 @@ func FindFinalError(lines []string, isFinal func(i int) bool) (e FinalError, ok 
 		e.First = e.Last
 	}
 	return e, true
+}
+
+// isRoutine reports whether a line states a level below warning, and has no JSON field with an error.
+func isRoutine(line string) bool {
+	return levelOf(line) == routineLevel && findError(parseObject(line)) == ""
 }
 
 // endsWithCrash reports whether the ErrorLine is the message of a crash or an exception.
