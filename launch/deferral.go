@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/taskdir"
 )
 
 // Deferral entitles one process to a start that has to wait, such as a resume on a full disk.
@@ -30,16 +29,6 @@ func DeferResume(dir task.Dir) (Deferral, error) { return newDeferral(dir.Lock()
 func CancelDeferral(dir task.Dir) error {
 	_, err := DeferResume(dir)
 	return err
-}
-
-// CancelNewestDeferral cancels the Deferral of the newest task with a name, if there is one and it is the caller's.
-func CancelNewestDeferral(root, name string) {
-	dir, _ := taskdir.Locations{Root: root}.Newest(name) // a task that cannot be read is not resumed
-	if dir == "" || CheckOwner(dir) != nil {
-		return
-	}
-	defer LockSwitch(root)()
-	_ = CancelDeferral(dir) // it may have been removed
 }
 
 // Defer returns a Deferral for the undo. Removing the file cancels it.

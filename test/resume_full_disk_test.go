@@ -93,6 +93,20 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t)
 	t.Parallel()
+	// startAnother frees space, and runs version "new" with only these flags.
+	startAnother := func(flags ...string) func(*shop) {
+		return func(s *shop) {
+			resumer := s.findWaitingResumes()[0]
+			must(s.t, syscall.Kill(resumer, syscall.SIGSTOP)) // so that it cannot be first
+			removeFillers(s.t, s.root)
+			isDefault := func(arg string) bool { return arg == "--detach" || arg == "--replace" }
+			s.startJob(append(slices.DeleteFunc(s.deployArgs("new"), isDefault), flags...)...)
+			wait.UntilWithin(s.t, stepTimeout, "the new version", func() bool { return slices.Contains(s.events(), "new serves") })
+			must(s.t, syscall.Kill(resumer, syscall.SIGCONT))
+			s.awaitWaitingResumes(0)
+			s.expect(true, "new starts", "new serves")
+		}
+	}
 	for name, cancel := range map[string]func(*shop){
 		"stop": func(s *shop) {
 			s.dewar(111, "stop", "shop") // the stop cannot be recorded for the next boot
@@ -105,18 +119,10 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 			s.awaitWaitingResumes(0)
 			s.expect(false)
 		},
-		"new task": func(s *shop) {
-			for _, pid := range s.findWaitingResumes() { // so that it cannot be first
-				must(s.t, syscall.Kill(pid, syscall.SIGSTOP))
-			}
-			removeFillers(s.t, s.root)
-			s.dewar(0, "run", slices.DeleteFunc(s.deployArgs("new")[1:], func(arg string) bool { return arg == "--replace" })...)
-			for _, pid := range s.findWaitingResumes() {
-				must(s.t, syscall.Kill(pid, syscall.SIGCONT))
-			}
-			s.awaitWaitingResumes(0)
-			s.expect(true, "new starts", "new serves")
-		},
+		"new task":                   startAnother("--detach"),
+		"new task with an ID":        startAnother("--detach", "--task-id", "other"),
+		"replacement with a new ID":  startAnother("--detach", "--replace", "--task-id", "other"),
+		"new task in the foreground": startAnother(),
 		"replacement": func(s *shop) {
 			lock := s.lock() // so that the deployment competes with the resume
 			removeFillers(s.t, s.root)
@@ -140,6 +146,22 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFailedRunKeepsWaitingResume(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShop(t)
+		s.shutDownOld()
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "shop")
+		s.startJob(slices.DeleteFunc(s.deployArgs("new"), func(arg string) bool { return arg == "--replace" })...).finish(111)
+		removeFillers(t, s.root)
+		s.awaitWaitingResumes(0)
+		s.expect(true, "old starts", "old serves")
+	})
 }
 
 // A script may hold a lock or a pipe while it resumes.

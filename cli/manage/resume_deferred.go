@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -23,12 +24,15 @@ import (
 const DeferredResumeOperation = "deferred-resume"
 
 // DeferredResume resumes one task when there is space. It ends early if its Deferral is canceled, if another
-// command starts, replaces or removes the task, and at a shutdown.
+// command starts, replaces or removes the task, if it isSuperseded, and at a shutdown.
 type DeferredResume struct {
 	Dir      task.Dir
+	Name     string // of the task
 	Deferral launch.Deferral
 	UndoPath string // the undo file to settle first, which then has the Deferral; or ""
 	AtBoot   bool   // see launch.RequireScopes
+
+	namesakes []task.Dir // the caller's tasks with that name when the resume was deferred
 }
 
 // lacksSpace reports whether a full disk has caused err, an error of a resume under root. A shim that
@@ -49,9 +53,14 @@ func (o *resumeOptions) deferTask(dir task.Dir, cause error) error {
 	if !lacksSpace(filepath.Dir(string(dir)), cause) || !awaitsResume(dir) {
 		return cause
 	}
-	deferral, err := launch.DeferResume(dir)
+	op := &DeferredResume{Dir: dir}
+	if v, err := taskdir.Read(dir); err == nil && v.Launch != nil {
+		op.Name = v.Launch.Task.Name
+	}
+	var err error
+	op.Deferral, err = launch.DeferResume(dir)
 	if err == nil {
-		err = o.startDeferred(&DeferredResume{Dir: dir, Deferral: deferral})
+		err = o.startDeferred(op)
 	}
 	return errors.Join(cause, err)
 }
@@ -63,7 +72,7 @@ func (o *resumeOptions) deferUndo(u *launch.Undo, cause error) error {
 	}
 	deferral, err := u.Defer()
 	if err == nil {
-		err = o.startDeferred(&DeferredResume{Dir: u.PreviousDir(), Deferral: deferral, UndoPath: u.Path})
+		err = o.startDeferred(&DeferredResume{Dir: u.PreviousDir(), Name: u.Name, Deferral: deferral, UndoPath: u.Path})
 	}
 	return errors.Join(cause, err)
 }
@@ -80,6 +89,11 @@ func (o *resumeOptions) startDeferred(op *DeferredResume) error {
 // Run releases its caller once it no longer depends on that, and then waits.
 func (d *DeferredResume) Run(ctx context.Context, streams *cmdutil.IOStreams) (any, error) {
 	if err := d.enterScope(ctx, streams); err != nil {
+		return nil, err
+	}
+	var err error
+	d.namesakes, err = d.listNamesakes()
+	if err != nil {
 		return nil, err
 	}
 	worker.Release(ctx, nil)
@@ -116,10 +130,29 @@ func (d *DeferredResume) awaitSpace(ctx context.Context) bool {
 			return false
 		}
 		if !disk.ProbeFull(d.root()) {
-			return true
+			return !d.isSuperseded()
 		}
 	}
 	return false
+}
+
+// isSuperseded reports whether the caller has created another task with the same name since the resume has
+// failed, as "dewar resume NAME || dewar run FILE" does. The resume would then start a second copy.
+func (d *DeferredResume) isSuperseded() bool {
+	current, _ := d.listNamesakes() // if the root cannot be read, the attempt fails too
+	return slices.ContainsFunc(current, func(dir task.Dir) bool { return !slices.Contains(d.namesakes, dir) })
+}
+
+// listNamesakes returns the caller's other tasks that have the name of the task.
+func (d *DeferredResume) listNamesakes() ([]task.Dir, error) {
+	named, err := taskdir.Locations{Root: d.root()}.Named(d.Name)
+	var dirs []task.Dir
+	for _, t := range named {
+		if t.Dir != d.Dir && launch.CheckOwner(t.Dir) == nil {
+			dirs = append(dirs, t.Dir)
+		}
+	}
+	return dirs, err
 }
 
 // attempt settles the undo, if there still is one, and resumes the task.
