@@ -18,7 +18,7 @@ func HasHostData(j *task.Job) bool {
 // because the resources of its ancestor take a moment to be offered again.
 func previousAgent(l *Leader, now time.Time, t *Task) (agent string, until time.Time) {
 	s := l.state
-	if !HasHostData(&s.Config(t).Job) && !s.returnsToItsHost(t) {
+	if !HasHostData(&s.Config(t).Job) && !l.returnsToItsHost(now, t) {
 		return "", time.Time{}
 	}
 	ancestor := s.placedAncestor(t)

@@ -8,7 +8,8 @@ import "time"
 //
 //   - While it is pending and may fit, the old task is not placed (yieldsToNewTask). During the update, that includes
 //     the new tasks of the other instances in flight, to which the old task's earmark yields too.
-//   - While it is pending and does not fit, the old task prefers its previous host (returnsToItsHost).
+//   - While it is pending, the old task prefers its previous host if only other hosts suit the new one
+//     (returnsToItsHost).
 //   - What a task of the new revision has freed stays earmarked for the next, also during its backoff
 //     (isKeptForNewTask).
 //   - While it serves, the old task is not needed (isSuperfluous).
@@ -70,19 +71,24 @@ func (l *Leader) mayGoFirst(now time.Time, next, old *Task) bool {
 }
 
 // returnsToItsHost reports whether a pending task is the old task of an overlap, and prefers the host of its
-// ancestor. On another host, it could take capacity for which the new task is waiting, as after a preemption. But
-// the host may be at fault if the ancestor could not start there, or was not the first to exit early.
-func (s *State) returnsToItsHost(t *Task) bool {
+// ancestor because the pending new task could not run there. On another host, it could take capacity for which that
+// task is waiting, as after a preemption.
+func (l *Leader) returnsToItsHost(now time.Time, t *Task) bool {
+	s := l.state
 	inst := s.Instances[t.Slot()]
 	if !inst.isFallbackTask(t) {
 		return false
 	}
 	next := s.Tasks[inst.Task]
-	if next == nil || !next.Status.awaitsPlacement() {
+	last := s.placedAncestor(t)
+	if next == nil || !next.Status.awaitsPlacement() || last == nil {
 		return false
 	}
-	last := s.placedAncestor(t)
-	return last != nil && !last.Ran.IsZero() && inst.Fallback.ShortRuns <= 1
+	if hostMayBeBroken := last.Ran.IsZero() || inst.Fallback.ShortRuns > 1; hostMayBeBroken {
+		return false
+	}
+	anywhere, homes := l.needAnywhere(s.Config(next))
+	return !l.pool.CouldTake(now, anywhere, last.Agent, homes, l.usedAtLastOffer)
 }
 
 // isAwaitedInOverlap reports whether an instance is in flight with a Fallback, and config is the revision of its update.

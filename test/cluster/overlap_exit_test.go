@@ -179,10 +179,14 @@ func TestOldTaskOfOverlapReturnsToItsHost(t *testing.T) {
 			}
 		}
 	}
+	moveToLargeHost := inSequence(dewar("cluster drain --timeout 0 host1"), waitFor(10*time.Second), oldRunsOn("host2"), dewar("cluster activate host1"))
 	breakFirstHost := func(f fixture) { f.Host("host1").Break(cluster.NoSandbox) }
 	runReleases(t, []release{
 		{name: "one exit", before: before, after: restartless(overlapping(), "7", "v2"), prepare: occupyLargeHost,
 			events: at(20*time.Second, inSequence(oldIsReplaced, oldRunsOn("host1"))), readyAtEnd: "v2"},
+		{name: "unless the new task waits for that host", before: before, after: restartless(overlapping(), "7", "v2"),
+			prepare: inSequence(occupyLargeHost, moveToLargeHost), events: at(20*time.Second, inSequence(exitOld, waitFor(10*time.Second), oldRunsOn("host1"))),
+			readyAtEnd: "v2"},
 		{name: "unless it cannot start there", before: before, after: overlapTooLarge, prepare: occupyLargeHost,
 			events: timeline{20 * time.Second: inSequence(breakFirstHost, exitOld), 35 * time.Second: oldRunsOn("host2")},
 			status: 1, readyAtEnd: "v1"},
