@@ -277,6 +277,8 @@ func TestFixReplacesUnreadyOldTaskOfOverlap(t *testing.T) {
 			events: afterAbort(deploy("3"), "v2"), status: 1, readyAtEnd: "v2"},
 		{name: "it does not fit, so the old revision starts again", before: restartless(overlapping(), "3", "v1 ready=30s"), after: overlapTooLarge,
 			events: afterAbort(deploy("10"), "v1"), status: 1, readyAtEnd: "v1"},
+		{name: "a revert lets it start", before: restartless(overlapping(), "3", "v1 ready=30s"), after: overlapTooLarge,
+			events: afterAbort(inSequence(dewar("job revert "+web), waitFor(25*time.Second), serves("v1")), "v1"), status: 1, readyAtEnd: "v1"},
 	})
 }
 
