@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
@@ -52,16 +53,45 @@ func (l *Leader) isOverdueHold(now time.Time, slot Slot) bool {
 	if !l.isBlockedHold(slot) {
 		return false
 	}
-	t := l.state.Tasks[l.state.Instances[slot].Task]
-	if t == nil {
-		return false
-	}
-	due := t.Events[0].At.Add(time.Duration(l.state.Jobs[slot.Job].updateConfig().StartTimeout))
+	due := l.state.overdueAt(slot)
 	if now.Before(due) {
 		l.recheckAt(now, due)
 		return false
 	}
-	return true
+	return !due.IsZero()
+}
+
+// overdueAt returns when the first start_timeout of a held instance ends, or zero if it has no task yet.
+func (s *State) overdueAt(slot Slot) time.Time {
+	t := s.Tasks[s.Instances[slot].Task]
+	if t == nil {
+		return time.Time{}
+	}
+	return t.Events[0].At.Add(time.Duration(s.Jobs[slot.Job].updateConfig().StartTimeout))
+}
+
+// isTakenWhileOverdue reports whether services have taken so much of a suitable agent, since a held instance became
+// overdue, that the revision no longer fits there. A release would then only leave the instance down.
+func (p *updatePlanner) isTakenWhileOverdue(agent string, instance int) bool {
+	due := p.state.overdueAt(Slot{p.job.Key, instance})
+	if !p.job.updateConfig().SLAAware || due.IsZero() || p.now.Before(due) {
+		return false
+	}
+	config := p.job.latestConfig()
+	var taken []place.Resources
+	for _, id := range p.tasksOn[agent] {
+		t := p.state.Tasks[id]
+		other := p.state.Config(t)
+		isNewcomer := t.Job != p.job.Key && t.Status.Active() && !t.assignedAt().Before(due)
+		if isNewcomer && other.Job.Service && !canPreempt(&config.Job, &other.Job) {
+			taken = append(taken, resourcesOf(other))
+		}
+	}
+	if len(taken) == 0 {
+		return false
+	}
+	p.rollout.wakeAt(p.now, p.now.Add(placementTime)) // the tasks of other jobs cause no examination
+	return !p.pool.FitsBeside(resourcesOf(config), agent, taken, p.usedAtLastOffer)
 }
 
 // awaitsPolicy reports whether the pending task of a blocked instance must not fail at start_timeout.

@@ -86,7 +86,16 @@ func TestBlockedHoldYieldsToServices(t *testing.T) {
 		return release{name: name, before: checked("instances: 1", "3", "v1"), after: checked(fields, "6", "v2"),
 			command: "job update", prepare: prepare, events: events, fewest: 1, readyAtEnd: "v1"}
 	}
+	allowedBesideSmallService := blocked("a small service leaves enough", "1m", timeline{
+		10 * time.Second: block,
+		3 * time.Minute:  func(f fixture) { f.create("small", checked("constraints: {host: host3}", "1.5", "v1")) },
+		4 * time.Minute:  setCoordinator(true),
+	})
+	allowedBesideSmallService.fewest = 0
+	allowedBesideSmallService.readyAtEnd = "v2"
 	runReleases(t, []release{
+		allowedBesideSmallService,
+		blocked("web is not stopped in vain", "1m", timeline{10 * time.Second: block, 3 * time.Minute: crashAPI, 270 * time.Second: setCoordinator(true)}),
 		blocked("after start_timeout", "1m", timeline{10 * time.Second: block, 3 * time.Minute: crashAPI, 280 * time.Second: apiServes("v1")}),
 		blocked("at start_timeout", "4m", timeline{
 			10 * time.Second:  inSequence(block, crashAPI),
