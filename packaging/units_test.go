@@ -44,10 +44,16 @@ func TestRestarts(t *testing.T) {
 // The units must not become less restricted, by systemd's rating from 0 to 10.
 func TestExposure(t *testing.T) {
 	analyze := needs.Program(t, "systemd-analyze")
-	if version, err := exec.Command(analyze, "--version").Output(); err != nil || !strings.HasPrefix(string(version), "systemd 252 ") {
-		t.Skipf("requires systemd 252, because other versions rate differently (%v)", err)
+	ratings := map[string]map[string]string{
+		"systemd 252": {"dewar-observer.service": "2.7", "dewar-scheduler.service": "1.4"}, // Debian 12
+		"systemd 257": {"dewar-observer.service": "2.5", "dewar-scheduler.service": "1.2"}, // Debian 13
 	}
-	want := map[string]string{"dewar-observer.service": "2.7", "dewar-scheduler.service": "1.4"}
+	banner, err := exec.Command(analyze, "--version").Output()
+	version, _, _ := strings.Cut(string(banner), " (")
+	want := ratings[version]
+	if err != nil || want == nil {
+		t.Skipf("requires systemd 252 or 257, because other versions rate differently (%v)", err)
+	}
 	for _, unit := range units(t) {
 		out, err := exec.Command(analyze, "security", "--offline=true", "--no-pager", unit).Output()
 		level := regexp.MustCompile(`exposure level for \S+: ([0-9.]+)`).FindSubmatch(out)
