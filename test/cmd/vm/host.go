@@ -89,6 +89,10 @@ func (in *instance) start(m machine, initramfs func(io.Writer) error) (*os.File,
 	if err != nil {
 		return nil, err
 	}
+	// qemu opens the console again, and appends. The messages of virtiofsd must not overwrite that.
+	if _, err := unix.FcntlInt(console.Fd(), unix.F_SETFL, unix.O_APPEND); err != nil {
+		return nil, fmt.Errorf("append to the console: %w", err)
+	}
 	in.console = console
 	initrd, err := in.createMemfd("initramfs")
 	if err != nil {
