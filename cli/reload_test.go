@@ -19,6 +19,9 @@ import (
 
 // gunicornTask serves the version that a worker read at its start. Requests are slow enough to
 // keep the workers busy, and a shell remains the main process.
+//
+// The log level keeps Gunicorn's master silent. Its SIGCHLD handler logs the exits of old workers,
+// and the master crashes if that interrupts another write to the log (Gunicorn issue 2564).
 const gunicornTask = `
 files:
   - {path: version, content: "0"}
@@ -32,7 +35,7 @@ files:
           return [version]
 processes:
   - name: web
-    cmdline: %s --workers 2 --bind 127.0.0.1:{{ports.http}} shop; echo exited
+    cmdline: %s --workers 2 --log-level critical --bind 127.0.0.1:{{ports.http}} shop; echo exited
     check: {interval: 1s, initial_interval: 5m, tcp: {port: http}, max_consecutive_failures: 60}
 `
 
