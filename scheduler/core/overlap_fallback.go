@@ -86,10 +86,10 @@ func (s *State) chooseFallback(slot Slot, predecessor *Task) *Fallback {
 
 // mayBlockFix reports whether t, which may be nil, has replaced the old task of an overlap, and runs without serving,
 // while the new task does not serve either. It may never become ready, and occupy the only capacity for a fix. So the
-// next update stops it. The Fallback stays, and gets another task after the fix has had the first choice.
-// A revert to t's own version is no such fix.
-func (s *State) mayBlockFix(t *Task, revision int) bool {
-	if t == nil || revision <= 0 || s.rollingBack(t.Job) {
+// next update or rollback stops it, even one to the same revision. After an update, the Fallback stays, and gets
+// another task once the fix has had the first choice.
+func (s *State) mayBlockFix(t *Task) bool {
+	if t == nil {
 		return false
 	}
 	inst := s.Instances[t.Slot()]
@@ -97,7 +97,7 @@ func (s *State) mayBlockFix(t *Task, revision int) bool {
 		return false
 	}
 	runs := t.Status == TaskStarting || t.Status == TaskRunning
-	return runs && !t.Listed() && !SameTasks(s.Config(t), s.Jobs[t.Job].Configs[revision])
+	return runs && !t.Listed()
 }
 
 // recordFallbackExit records the exit of an old task in inst, the caller's copy of its instance. The exit causes

@@ -269,6 +269,10 @@ func TestFixReplacesUnreadyOldTaskOfOverlap(t *testing.T) {
 			f.Dewar("job", "update", f.JobFile("web", restartless(overlapping(), cpu, "v2 ready=5s")))
 		}
 	}
+	makeOldUnready := func(f fixture) {
+		f.taskWith("v1").SetUnready(true)
+		time.Sleep(10 * time.Second)
+	}
 	afterAbort := func(next func(fixture), fourMinutesLater string) timeline {
 		return timeline{time.Minute: inSequence(abortUpdate, exitOld), 70 * time.Second: next, 310 * time.Second: serves(fourMinutesLater)}
 	}
@@ -277,8 +281,10 @@ func TestFixReplacesUnreadyOldTaskOfOverlap(t *testing.T) {
 			events: afterAbort(deploy("3"), "v2"), status: 1, readyAtEnd: "v2"},
 		{name: "it does not fit, so the old revision starts again", before: restartless(overlapping(), "3", "v1 ready=30s"), after: overlapTooLarge,
 			events: afterAbort(deploy("10"), "v1"), status: 1, readyAtEnd: "v1"},
-		{name: "a revert lets it start", before: restartless(overlapping(), "3", "v1 ready=30s"), after: overlapTooLarge,
-			events: afterAbort(inSequence(dewar("job revert "+web), waitFor(25*time.Second), serves("v1")), "v1"), status: 1, readyAtEnd: "v1"},
+		{name: "a revert", before: restartless(overlapping(), "3", "v1"), after: overlapTooLarge,
+			events: afterAbort(inSequence(makeOldUnready, dewar("job revert "+web)), "v1"), status: 1, readyAtEnd: "v1"},
+		{name: "a rollback", before: restartless(overlapping(), "3", "v1"), after: overlapTooLarge,
+			events: timeline{time.Minute: exitOld, 70 * time.Second: makeOldUnready}, status: 1, output: "ROLLED_BACK", readyAtEnd: "v1"},
 	})
 }
 
