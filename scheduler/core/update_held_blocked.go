@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
@@ -70,28 +69,18 @@ func (s *State) overdueAt(slot Slot) time.Time {
 	return t.Events[0].At.Add(time.Duration(s.Jobs[slot.Job].updateConfig().StartTimeout))
 }
 
-// isTakenWhileOverdue reports whether services have taken so much of a suitable agent, since a held instance became
-// overdue, that the revision no longer fits there. A release would then only leave the instance down.
-func (p *updatePlanner) isTakenWhileOverdue(agent string, instance int) bool {
-	due := p.state.overdueAt(Slot{p.job.Key, instance})
+// isTakenWhileOverdue reports whether a held instance is overdue, and services have so much of a suitable agent that
+// the revision does not fit there. A release would then only leave the instance down.
+func (p *updatePlanner) isTakenWhileOverdue(agent string, held []int) bool {
+	due := p.state.overdueAt(Slot{p.job.Key, held[0]})
 	if !p.job.updateConfig().SLAAware || due.IsZero() || p.now.Before(due) {
 		return false
 	}
-	config := p.job.latestConfig()
-	var taken []place.Resources
-	for _, id := range p.tasksOn[agent] {
-		t := p.state.Tasks[id]
-		other := p.state.Config(t)
-		isNewcomer := t.Job != p.job.Key && t.Status.Active() && !t.assignedAt().Before(due)
-		if isNewcomer && other.Job.Service && !canPreempt(&config.Job, &other.Job) {
-			taken = append(taken, resourcesOf(other))
-		}
-	}
-	if len(taken) == 0 {
+	if p.fitsBesideServices(p.job.latestConfig(), agent, p.rollout.holds.instances) {
 		return false
 	}
 	p.rollout.wakeAt(p.now, p.now.Add(placementTime)) // the tasks of other jobs cause no examination
-	return !p.pool.FitsBeside(resourcesOf(config), agent, taken, p.usedAtLastOffer)
+	return true
 }
 
 // awaitsPolicy reports whether the pending task of a blocked instance must not fail at start_timeout.

@@ -86,15 +86,27 @@ func TestBlockedHoldYieldsToServices(t *testing.T) {
 		return release{name: name, before: checked("instances: 1", "3", "v1"), after: checked(fields, "6", "v2"),
 			command: "job update", prepare: prepare, events: events, fewest: 1, readyAtEnd: "v1"}
 	}
-	allowedBesideSmallService := blocked("a small service leaves enough", "1m", timeline{
-		10 * time.Second: block,
-		3 * time.Minute:  func(f fixture) { f.create("small", checked("constraints: {host: host3}", "1.5", "v1")) },
-		4 * time.Minute:  setCoordinator(true),
-	})
+	onHost3 := func(cpu string) string { return checked("constraints: {host: host3}", cpu, "v1") }
+	withTaskField := func(job, field string) string { return strings.Replace(job, "task: {", "task: {"+field+", ", 1) }
+	allowedBeside := func(name, service string) release {
+		create := func(f fixture) { f.create("other", service) }
+		return blocked(name, "1m", timeline{10 * time.Second: block, 3 * time.Minute: create, 4 * time.Minute: setCoordinator(true)})
+	}
+	besideTwoServices := allowedBeside("a small service is too much beside an earlier one", onHost3("1.5"))
+	besideTwoServices.events[15*time.Second] = func(f fixture) { f.create("earlier", onHost3("1")) }
+	const port = "ports: {http: 31500}"
+	besidePort := allowedBeside("a small service has the fixed port", withTaskField(onHost3("1"), port))
+	besidePort.after = withTaskField(besidePort.after, port)
+	besideStorage := allowedBeside("a service with storage is not preempted", withTaskField(onHost3("3"), "storage: [{name: data, size: 10MB}]"))
+	besideStorage.after = "priority: 10, " + besideStorage.after
+	allowedBesideSmallService := allowedBeside("a small service leaves enough", onHost3("1.5"))
 	allowedBesideSmallService.fewest = 0
 	allowedBesideSmallService.readyAtEnd = "v2"
 	runReleases(t, []release{
 		allowedBesideSmallService,
+		besideTwoServices,
+		besidePort,
+		besideStorage,
 		blocked("web is not stopped in vain", "1m", timeline{10 * time.Second: block, 3 * time.Minute: crashAPI, 270 * time.Second: setCoordinator(true)}),
 		blocked("after start_timeout", "1m", timeline{10 * time.Second: block, 3 * time.Minute: crashAPI, 280 * time.Second: apiServes("v1")}),
 		blocked("at start_timeout", "4m", timeline{
