@@ -87,8 +87,12 @@ func (l *Leader) returnsToItsHost(now time.Time, t *Task) bool {
 	if hostMayBeBroken := last.Ran.IsZero() || inst.Fallback.ShortRuns > 1; hostMayBeBroken {
 		return false
 	}
-	anywhere, homes := l.needAnywhere(s.Config(next))
-	return !l.pool.CouldTake(now, anywhere, last.Agent, homes, l.usedAtLastOffer)
+	config := s.Config(next)
+	anywhere, homes := l.needAnywhere(config)
+	if !l.pool.CouldTake(now, anywhere, last.Agent, homes, l.usedAtLastOffer) {
+		return true
+	}
+	return !l.fitsBesideServices(config, last.Agent, []int{t.Instance})
 }
 
 // isAwaitedInOverlap reports whether an instance is in flight with a Fallback, and config is the revision of its update.

@@ -164,13 +164,16 @@ func TestNewTaskOfOverlapHasFirstChoice(t *testing.T) {
 	})
 }
 
-// The new task fits only on the large host, once a batch task there has finished.
+// The new task fits only on host2, once a batch task there has finished.
 func TestOldTaskOfOverlapReturnsToItsHost(t *testing.T) {
 	needs.Time(t)
-	occupyLargeHost := inSequence(addKnownLargeHost, func(f fixture) {
-		f.Dewar("job", "create", f.JobFile("batch", "instances: 1"+onlyHost2+", "+taskOf("cpu: 4", "cmdline: work status=0 exit=3m")))
-		time.Sleep(10 * time.Second)
-	})
+	runBatch := func(cpu string) func(fixture) {
+		return func(f fixture) {
+			f.Dewar("job", "create", f.JobFile("batch", "instances: 1"+onlyHost2+", "+taskOf("cpu: "+cpu, "cmdline: work status=0 exit=3m")))
+			time.Sleep(10 * time.Second)
+		}
+	}
+	occupyLargeHost := inSequence(addKnownLargeHost, runBatch("4"))
 	before := restartless(overlapping(), "2", "v1")
 	oldRunsOn := func(host string) func(fixture) {
 		return func(f fixture) {
@@ -180,10 +183,14 @@ func TestOldTaskOfOverlapReturnsToItsHost(t *testing.T) {
 		}
 	}
 	moveToLargeHost := inSequence(dewar("cluster drain --timeout 0 host1"), waitFor(10*time.Second), oldRunsOn("host2"), dewar("cluster activate host1"))
+	fillFirstHost := func(f fixture) { f.create("api", checked("constraints: {host: host1}", "1.5", "v1")) }
 	breakFirstHost := func(f fixture) { f.Host("host1").Break(cluster.NoSandbox) }
 	runReleases(t, []release{
 		{name: "one exit", before: before, after: restartless(overlapping(), "7", "v2"), prepare: occupyLargeHost,
 			events: at(20*time.Second, inSequence(oldIsReplaced, oldRunsOn("host1"))), readyAtEnd: "v2"},
+		{name: "a service keeps the new task off an equal host", before: before, after: restartless(overlapping(), "3.5", "v2"),
+			prepare: inSequence(fillFirstHost, addHost, runBatch("1")), events: at(20*time.Second, inSequence(exitOld, waitFor(10*time.Second), oldRunsOn("host1"))),
+			readyAtEnd: "v2"},
 		{name: "unless the new task waits for that host", before: before, after: restartless(overlapping(), "7", "v2"),
 			prepare: inSequence(occupyLargeHost, moveToLargeHost), events: at(20*time.Second, inSequence(exitOld, waitFor(10*time.Second), oldRunsOn("host1"))),
 			readyAtEnd: "v2"},
