@@ -22,6 +22,13 @@ import (
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
+// newSmallShopWithoutVolume returns a shop of which two versions can run at once. A volume would prevent that.
+func newSmallShopWithoutVolume(t *testing.T) *shop {
+	s := newSmallShop(t)
+	s.fields = "rlimits: {nofile: 1024}\n"
+	return s
+}
+
 // findWaitingResumes returns the processes on this host that wait for space to resume a task.
 func (s *shop) findWaitingResumes() (pids []int) {
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
@@ -39,9 +46,28 @@ func (s *shop) awaitWaitingResumes(want int) {
 	wait.Until(s.t, fmt.Sprint(want, " waiting resumes"), func() bool { return len(s.findWaitingResumes()) == want })
 }
 
+// overtakeWaitingResume frees space, and calls start before the resume can act. Only that version may run afterward.
+func (s *shop) overtakeWaitingResume(version string, start func()) {
+	s.t.Helper()
+	s.awaitWaitingResumes(1)
+	resumer := s.findWaitingResumes()[0]
+	must(s.t, syscall.Kill(resumer, syscall.SIGSTOP))
+	removeFillers(s.t, s.root)
+	start()
+	wait.UntilWithin(s.t, stepTimeout, "version "+version, func() bool { return slices.Contains(s.events(), version+" serves") })
+	must(s.t, syscall.Kill(resumer, syscall.SIGCONT))
+	s.awaitWaitingResumes(0)
+	s.expect(true, version+" starts", version+" serves")
+}
+
 // shutDownOld deploys version "old", and stops it as a shutdown does.
 func (s *shop) shutDownOld() {
 	s.deploy("old")
+	s.shutDown()
+}
+
+// shutDown stops the active task as a shutdown does.
+func (s *shop) shutDown() {
 	controller := &tasks.Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
 	must(s.t, controller.Kill(s.t.Context(), []task.Dir{s.active()}, tasks.KillOptions{Grace: time.Minute, Shutdown: true}))
 	s.clearEvents()
@@ -96,15 +122,10 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 	// startAnother frees space, and runs version "new" with only these flags.
 	startAnother := func(flags ...string) func(*shop) {
 		return func(s *shop) {
-			resumer := s.findWaitingResumes()[0]
-			must(s.t, syscall.Kill(resumer, syscall.SIGSTOP)) // so that it cannot be first
-			removeFillers(s.t, s.root)
-			isDefault := func(arg string) bool { return arg == "--detach" || arg == "--replace" }
-			s.startJob(append(slices.DeleteFunc(s.deployArgs("new"), isDefault), flags...)...)
-			wait.UntilWithin(s.t, stepTimeout, "the new version", func() bool { return slices.Contains(s.events(), "new serves") })
-			must(s.t, syscall.Kill(resumer, syscall.SIGCONT))
-			s.awaitWaitingResumes(0)
-			s.expect(true, "new starts", "new serves")
+			s.overtakeWaitingResume("new", func() {
+				isDefault := func(arg string) bool { return arg == "--detach" || arg == "--replace" }
+				s.startJob(append(slices.DeleteFunc(s.deployArgs("new"), isDefault), flags...)...)
+			})
 		}
 	}
 	for name, cancel := range map[string]func(*shop){
@@ -137,7 +158,7 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			onPrivateHost(t, func(t *testing.T) {
-				s := newSmallShop(t)
+				s := newSmallShopWithoutVolume(t)
 				s.shutDownOld()
 				fillBlocks(t, s.root)
 				s.dewar(111, "resume", "shop")
@@ -146,6 +167,44 @@ func TestCommandsCancelWaitingResume(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestEarlierReleaseCancelsWaitingResume(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShopWithoutVolume(t)
+		s.deploy("first")
+		earlier := filepath.Base(string(s.active()))
+		s.shutDownOld()
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "shop")
+		s.overtakeWaitingResume("first", func() { s.dewar(0, "start", earlier) })
+	})
+}
+
+// Both tasks wait, and the resume of one must not cancel that of the other.
+func TestNamesakesReturnWhenThereIsSpace(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShopWithoutVolume(t)
+		s.shutDownOld()
+		s.dewar(0, "run", slices.DeleteFunc(s.deployArgs("new", "--wait")[1:], func(arg string) bool { return arg == "--replace" })...)
+		s.shutDown()
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "--all")
+		s.awaitWaitingResumes(2)
+		resumer := s.findWaitingResumes()[0]
+		must(t, syscall.Kill(resumer, syscall.SIGSTOP))
+		removeFillers(t, s.root)
+		s.awaitWaitingResumes(1)
+		must(t, syscall.Kill(resumer, syscall.SIGCONT))
+		s.awaitWaitingResumes(0)
+		wait.UntilWithin(t, stepTimeout, "both versions", func() bool { return len(s.runningVersions()) == 2 })
+	})
 }
 
 func TestFailedRunKeepsWaitingResume(t *testing.T) {

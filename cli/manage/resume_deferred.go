@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -32,7 +31,9 @@ type DeferredResume struct {
 	UndoPath string // the undo file to settle first, which then has the Deferral; or ""
 	AtBoot   bool   // see launch.RequireScopes
 
-	namesakes []task.Dir // the caller's tasks with that name when the resume was deferred
+	// namesakes has the caller's other tasks with that name when the resume was deferred, and whether each
+	// had finished for good.
+	namesakes map[task.Dir]bool
 }
 
 // lacksSpace reports whether a full disk has caused err, an error of a resume under root. A shim that
@@ -92,7 +93,7 @@ func (d *DeferredResume) Run(ctx context.Context, streams *cmdutil.IOStreams) (a
 		return nil, err
 	}
 	var err error
-	d.namesakes, err = d.listNamesakes()
+	d.namesakes, err = d.readNamesakes()
 	if err != nil {
 		return nil, err
 	}
@@ -137,22 +138,32 @@ func (d *DeferredResume) awaitSpace(ctx context.Context) bool {
 }
 
 // isSuperseded reports whether the caller has created another task with the same name since the resume has
-// failed, as "dewar resume NAME || dewar run FILE" does. The resume would then start a second copy.
+// failed, as "dewar resume NAME || dewar run FILE" does, or has started an earlier release again. The resume
+// would then start a second copy.
 func (d *DeferredResume) isSuperseded() bool {
-	current, _ := d.listNamesakes() // if the root cannot be read, the attempt fails too
-	return slices.ContainsFunc(current, func(dir task.Dir) bool { return !slices.Contains(d.namesakes, dir) })
-}
-
-// listNamesakes returns the caller's other tasks that have the name of the task.
-func (d *DeferredResume) listNamesakes() ([]task.Dir, error) {
-	named, err := taskdir.Locations{Root: d.root()}.Named(d.Name)
-	var dirs []task.Dir
-	for _, t := range named {
-		if t.Dir != d.Dir && launch.CheckOwner(t.Dir) == nil {
-			dirs = append(dirs, t.Dir)
+	current, _ := d.readNamesakes() // if the root cannot be read, the attempt fails too
+	for dir, isFinished := range current {
+		wasFinished, existed := d.namesakes[dir]
+		if !existed || (wasFinished && !isFinished) {
+			return true
 		}
 	}
-	return dirs, err
+	return false
+}
+
+// readNamesakes returns the current value for d.namesakes. A task that a shutdown has stopped has not finished for
+// good, because tasks that ran side by side all come back.
+func (d *DeferredResume) readNamesakes() (map[task.Dir]bool, error) {
+	named, err := taskdir.Locations{Root: d.root()}.Named(d.Name)
+	namesakes := map[task.Dir]bool{}
+	for _, t := range named {
+		if t.Dir == d.Dir || launch.CheckOwner(t.Dir) != nil {
+			continue
+		}
+		v, readErr := taskdir.Read(t.Dir)
+		namesakes[t.Dir] = readErr != nil || (v.Finished() && !v.State.EndedByShutdown())
+	}
+	return namesakes, err
 }
 
 // attempt settles the undo, if there still is one, and resumes the task.
