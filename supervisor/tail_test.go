@@ -91,7 +91,11 @@ func TestErrorBeforeShutdown(t *testing.T) {
 		"between tabs":             {"1.5\terror\tno db7|1.5\tinfo\tbye", 0, "1.5 error no db7"},
 		"as a number":              {`{"level":50,"msg":"no db7"}|{"level":30,"msg":"bye"}`, 0, "no db7"},
 		"routine line with error":  {`{"s":"E","msg":"no metrics"}|{"s":"I","msg":"exiting","error":"no db7"}`, 0, "no metrics […] exiting: no db7"},
-		"adjacent in JSON":         {`{"s":"F","msg":"no db7"}|{"s":"F","msg":"aborting"}`, 0, "no db7 […] aborting"},
+		"the same in logfmt":       {"level=error msg=cold|level=info msg=exiting err=db7", 0, "level=error msg=cold […] level=info msg=exiting err=db7"},
+		"an empty error":           {"level=error msg=db7|level=info msg=bye err=<nil>", 0, "level=error msg=db7"},
+		"log.Fatal with slog": {`{"level":"ERROR","msg":"no cache"}|{"level":"INFO","msg":"bind: address already in use"}`, 0,
+			"no cache […] bind: address already in use"},
+		"adjacent in JSON": {`{"s":"F","msg":"no db7"}|{"s":"F","msg":"aborting"}`, 0, "no db7 […] aborting"},
 	} {
 		run := machine.Run{Tail: linesUpToError(strings.ReplaceAll(c.output, "|", "\n")+"\n", c.oldLines)}
 		if got := displayedCause(t, run, crashExit); got != `"`+c.want+`"` {

@@ -2,7 +2,9 @@ package logscan
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
+	"syscall"
 	"unicode"
 )
 
@@ -154,9 +156,35 @@ func FindFinalError(lines []string, isFinal func(i int) bool) (e FinalError, ok 
 	return e, true
 }
 
-// isRoutine reports whether a line states a level below warning, and has no JSON field with an error.
+// isRoutine reports whether a line states a level below warning, and contains no error. A program may log the
+// cause of its exit at such a level, as Go's log.Fatal does when slog is the default logger.
 func isRoutine(line string) bool {
-	return levelOf(line) == routineLevel && findError(parseObject(line)) == ""
+	hasError := findError(parseObject(line)) != "" || hasErrorKey(line) || hasSystemError(line)
+	return levelOf(line) == routineLevel && !hasError
+}
+
+// hasErrorKey reports whether a line in logfmt has an error that is not empty.
+func hasErrorKey(line string) bool {
+	for word := range strings.FieldsSeq(line) {
+		key, value, _ := strings.Cut(word, "=")
+		isEmpty := slices.Contains([]string{"", `""`, "null", "nil", "<nil>"}, value)
+		if (key == "err" || key == "error") && !isEmpty {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSystemError reports whether a line has the text of an errno, such as "address already in use".
+func hasSystemError(line string) bool {
+	const maxErrno = 133 // EHWPOISON
+	line = strings.ToLower(line)
+	for errno := syscall.Errno(1); errno <= maxErrno; errno++ {
+		if strings.Contains(line, errno.Error()) {
+			return true
+		}
+	}
+	return false
 }
 
 // endsWithCrash reports whether the ErrorLine is the message of a crash or an exception.
