@@ -184,6 +184,31 @@ func TestEarlierReleaseCancelsWaitingResume(t *testing.T) {
 	})
 }
 
+// The resume may not notice the earlier release before that has been stopped again.
+func TestStoppedEarlierReleaseCancelsWaitingResume(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShopWithoutVolume(t)
+		s.deploy("first")
+		earlier := filepath.Base(string(s.active()))
+		s.shutDownOld()
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "shop")
+		s.awaitWaitingResumes(1)
+		resumer := s.findWaitingResumes()[0]
+		must(t, syscall.Kill(resumer, syscall.SIGSTOP))
+		removeFillers(t, s.root)
+		s.dewar(0, "start", earlier)
+		s.dewar(0, "stop", "shop")
+		s.clearEvents()
+		must(t, syscall.Kill(resumer, syscall.SIGCONT))
+		s.awaitWaitingResumes(0)
+		s.expect(false)
+	})
+}
+
 // Both tasks wait, and the resume of one must not cancel that of the other.
 func TestNamesakesReturnWhenThereIsSpace(t *testing.T) {
 	needs.Time(t)

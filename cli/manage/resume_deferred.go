@@ -31,9 +31,9 @@ type DeferredResume struct {
 	UndoPath string // the undo file to settle first, which then has the Deferral; or ""
 	AtBoot   bool   // see launch.RequireScopes
 
-	// namesakes has the caller's other tasks with that name when the resume was deferred, and whether each
-	// had finished for good.
-	namesakes map[task.Dir]bool
+	// namesakes has the caller's other tasks with that name when the resume was deferred, and the Unix time
+	// in nanoseconds at which each had finished for good, or 0.
+	namesakes map[task.Dir]int64
 }
 
 // lacksSpace reports whether a full disk has caused err, an error of a resume under root. A shim that
@@ -139,12 +139,13 @@ func (d *DeferredResume) awaitSpace(ctx context.Context) bool {
 
 // isSuperseded reports whether the caller has created another task with the same name since the resume has
 // failed, as "dewar resume NAME || dewar run FILE" does, or has started an earlier release again. The resume
-// would then start a second copy.
+// would then start a second copy, or undo a stop of that task.
 func (d *DeferredResume) isSuperseded() bool {
 	current, _ := d.readNamesakes() // if the root cannot be read, the attempt fails too
-	for dir, isFinished := range current {
-		wasFinished, existed := d.namesakes[dir]
-		if !existed || (wasFinished && !isFinished) {
+	for dir, finishedAt := range current {
+		before, existed := d.namesakes[dir]
+		wasStartedAgain := before != 0 && finishedAt != before
+		if !existed || wasStartedAgain {
 			return true
 		}
 	}
@@ -153,15 +154,22 @@ func (d *DeferredResume) isSuperseded() bool {
 
 // readNamesakes returns the current value for d.namesakes. A task that a shutdown has stopped has not finished for
 // good, because tasks that ran side by side all come back.
-func (d *DeferredResume) readNamesakes() (map[task.Dir]bool, error) {
+func (d *DeferredResume) readNamesakes() (map[task.Dir]int64, error) {
 	named, err := taskdir.Locations{Root: d.root()}.Named(d.Name)
-	namesakes := map[task.Dir]bool{}
+	namesakes := map[task.Dir]int64{}
 	for _, t := range named {
 		if t.Dir == d.Dir || launch.CheckOwner(t.Dir) != nil {
 			continue
 		}
 		v, readErr := taskdir.Read(t.Dir)
-		namesakes[t.Dir] = readErr != nil || (v.Finished() && !v.State.EndedByShutdown())
+		switch {
+		case readErr != nil:
+			namesakes[t.Dir] = d.namesakes[t.Dir]
+		case v.Finished() && !v.State.EndedByShutdown():
+			namesakes[t.Dir] = v.State.Since.Wall
+		default:
+			namesakes[t.Dir] = 0
+		}
 	}
 	return namesakes, err
 }
