@@ -100,6 +100,31 @@ func (s *State) mayBlockFix(t *Task) bool {
 	return runs && !t.Listed()
 }
 
+// restartTimeoutsAfterKill handles the exit of a task that an update has killed to begin an overlap without a serving
+// old task. The pending tasks of such overlaps may have needed its capacity, so their start_timeout counts from the
+// exit, as it does without an overlap.
+func (ap *applier) restartTimeoutsAfterKill(t *Task) {
+	slot := t.Slot()
+	if ap.Format < fallbackFormat || !ap.overlapsWithoutServing(slot) {
+		return
+	}
+	u := ap.Jobs[t.Job].Update
+	if u == nil || t.KillReason != updatedReason(ap.Instances[slot].Revision) {
+		return
+	}
+	for _, i := range u.started() {
+		if other := (Slot{t.Job, i}); ap.overlapsWithoutServing(other) {
+			ap.restartStartTimeout(ap.Tasks[ap.Instances[other].Task])
+		}
+	}
+}
+
+// overlapsWithoutServing reports whether an instance is in an overlap, not a hold, and has no old task that serves.
+func (s *State) overlapsWithoutServing(slot Slot) bool {
+	inst := s.Instances[slot]
+	return inst != nil && inst.Overlap && !inst.Held && !s.predecessor(slot).Listed()
+}
+
 // recordFallbackExit records the exit of an old task in inst, the caller's copy of its instance. The exit causes
 // the usual backoff if it isUnrequested, but never counts against an update.
 func (ap *applier) recordFallbackExit(inst *Instance, t *Task, previous Status, r Reported, isUnrequested bool) {

@@ -31,6 +31,9 @@ func (ap *applier) handleTaskExit(t *Task, previous Status, r Reported) {
 	if t.Status == TaskLost {
 		ap.markHostless(t, previous)
 	}
+	if previous.Active() {
+		ap.restartTimeoutsAfterKill(t)
+	}
 	inst := *ap.Instances[t.Slot()]
 	service := ap.Config(t).Job.Service
 	isWanted := t.Number >= inst.First && inst.Wanted == Runs
