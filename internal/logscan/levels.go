@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
-	"syscall"
 	"unicode"
 )
 
@@ -175,16 +174,38 @@ func hasErrorKey(line string) bool {
 	return false
 }
 
-// hasSystemError reports whether a line has the text of an errno, such as "address already in use".
+// systemErrors are the texts of the errno values that commonly end a server.
+var systemErrors = []string{
+	"address already in use",
+	"broken pipe",
+	"cannot allocate memory",
+	"cannot assign requested address",
+	"connection refused",
+	"connection reset by peer",
+	"connection timed out",
+	"device or resource busy",
+	"disk quota exceeded",
+	"exec format error",
+	"file exists",
+	"input/output error",
+	"invalid argument",
+	"is a directory",
+	"network is unreachable",
+	"no route to host",
+	"no space left on device",
+	"no such file or directory",
+	"not a directory",
+	"operation not permitted",
+	"permission denied",
+	"read-only file system",
+	"resource temporarily unavailable",
+	"too many open files",
+}
+
+// hasSystemError reports whether a line has one of systemErrors, in any case.
 func hasSystemError(line string) bool {
-	const maxErrno = 133 // EHWPOISON
 	line = strings.ToLower(line)
-	for errno := syscall.Errno(1); errno <= maxErrno; errno++ {
-		if strings.Contains(line, errno.Error()) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(systemErrors, func(text string) bool { return strings.Contains(line, text) })
 }
 
 // endsWithCrash reports whether the ErrorLine is the message of a crash or an exception.
