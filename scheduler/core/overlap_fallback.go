@@ -16,7 +16,8 @@ import "time"
 // therefore stores the old revision and its backoff in a Fallback. Only an update that rolls forward creates one.
 // In a drain or a restart, both tasks are equal, and in a rollback, the old revision has failed.
 //
-// The leader gives the new task the first choice of capacity (overlap_fallback_leader.go).
+// The leader gives the new task the first choice of capacity (overlap_fallback_leader.go). A later update or a
+// rollback stops a replacement that does not serve (overlap_fallback_stop.go).
 
 // Fallback is the old revision of an overlap, with the failure history of its tasks. Like an Instance, it is
 // replaced instead of modified.
@@ -82,47 +83,6 @@ func (s *State) chooseFallback(slot Slot, predecessor *Task) *Fallback {
 		return inst.Fallback
 	}
 	return &Fallback{Revision: predecessor.Revision, ShortRuns: inst.ShortRuns}
-}
-
-// mayBlockFix reports whether t, which may be nil, has replaced the old task of an overlap, and runs without serving,
-// while the new task does not serve either. It may never become ready, and occupy the only capacity for a fix. So the
-// next update or rollback stops it, even one to the same revision. After an update, the Fallback stays, and gets
-// another task once the fix has had the first choice.
-func (s *State) mayBlockFix(t *Task) bool {
-	if t == nil {
-		return false
-	}
-	inst := s.Instances[t.Slot()]
-	if !inst.isFallbackTask(t) || !s.reliesOnFallback(inst) || inst.Fallback.Task == "" {
-		return false
-	}
-	runs := t.Status == TaskStarting || t.Status == TaskRunning
-	return runs && !t.Listed()
-}
-
-// restartTimeoutsAfterKill handles the exit of a task that an update has killed to begin an overlap without a serving
-// old task. The pending tasks of such overlaps may have needed its capacity, so their start_timeout counts from the
-// exit, as it does without an overlap.
-func (ap *applier) restartTimeoutsAfterKill(t *Task) {
-	slot := t.Slot()
-	if ap.Format < fallbackFormat || !ap.overlapsWithoutServing(slot) {
-		return
-	}
-	u := ap.Jobs[t.Job].Update
-	if u == nil || t.KillReason != updatedReason(ap.Instances[slot].Revision) {
-		return
-	}
-	for _, i := range u.started() {
-		if other := (Slot{t.Job, i}); ap.overlapsWithoutServing(other) {
-			ap.restartStartTimeout(ap.Tasks[ap.Instances[other].Task])
-		}
-	}
-}
-
-// overlapsWithoutServing reports whether an instance is in an overlap, not a hold, and has no old task that serves.
-func (s *State) overlapsWithoutServing(slot Slot) bool {
-	inst := s.Instances[slot]
-	return inst != nil && inst.Overlap && !inst.Held && !s.predecessor(slot).Listed()
 }
 
 // recordFallbackExit records the exit of an old task in inst, the caller's copy of its instance. The exit causes

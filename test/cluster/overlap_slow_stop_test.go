@@ -1,11 +1,18 @@
 package cluster_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/dewarhq/dewar/test/support/needs"
 )
+
+// withLongGrace gives the process of a job from restartless an hour to stop.
+func withLongGrace(job string) string {
+	job = strings.Replace(job, "task: {", "task: {finalization_wait: 2h, ", 1)
+	return strings.Replace(job, "{name: web, ", "{name: web, stop_timeout: 1h, ", 1)
+}
 
 // The replacement of the old task is still starting when a rollback or a revert kills it, and is slow to stop.
 func TestRestoredTaskOfOverlapStopsSlowly(t *testing.T) {
@@ -13,6 +20,8 @@ func TestRestoredTaskOfOverlapStopsSlowly(t *testing.T) {
 	const slow = "v1 ready=115s stop=8s" // together more than start_timeout
 	single := overlapping("start_timeout: 2m")
 	triple := "instances: 3, " + overlapping("start_timeout: 2m", "batch_size: 3")
+	short := overlapping("start_timeout: 1m")
+	revert := dewar("job revert " + web)
 	rollBack := dewar("job rollback " + web)
 	exitAll := func(f fixture) {
 		for _, task := range f.Tasks(web) {
@@ -26,11 +35,21 @@ func TestRestoredTaskOfOverlapStopsSlowly(t *testing.T) {
 			status: 1, output: "ROLLED_BACK", readyAtEnd: "v1"},
 		{name: "a revert on a full host keeps its start_timeout", prepare: waitFor(time.Minute),
 			before: restartless(single, "3", slow), after: restartless(single, "9", "v2"),
-			events: timeline{time.Minute: inSequence(abortUpdate, exitOld), 70 * time.Second: dewar("job revert " + web), 200 * time.Second: serves("v1")},
+			events: timeline{time.Minute: inSequence(abortUpdate, exitOld), 70 * time.Second: revert, 200 * time.Second: serves("v1")},
 			status: 1, readyAtEnd: "v1"},
 		{name: "so do instances that get each other's capacity", prepare: waitFor(time.Minute),
 			before: restartless(triple, "1", slow), after: restartless(triple, "9", "v2"),
 			events: timeline{time.Minute: exitAll, 70 * time.Second: rollBack, 200 * time.Second: serves("v1 v1 v1")},
 			status: 1, output: "ROLLED_BACK", readyAtEnd: "v1 v1 v1"},
+		{name: "the stop takes longer than start_timeout", prepare: waitFor(time.Minute),
+			before: withLongGrace(restartless(short, "3", "v1 ready=30s stop=70s")), after: restartless(short, "9", "v2"),
+			events: timeline{45 * time.Second: exitOld, 170 * time.Second: serves("v1")}, status: 1, output: "ROLLED_BACK", readyAtEnd: "v1"},
+		{name: "the rollback ends even if the stop does not", prepare: waitFor(time.Minute),
+			before: withLongGrace(restartless(short, "3", "v1 ready=30s stop=never")), after: restartless(short, "9", "v2"),
+			events: timeline{45 * time.Second: exitOld}, status: 1, output: "FAILED", took: 6 * time.Minute},
+		{name: "a revert while the new task serves", hosts: 2, prepare: waitFor(time.Minute),
+			before: restartless(single, "3", slow), after: restartless(single, "3", "v2 ready=20s"),
+			events: timeline{10 * time.Second: exitOld, 30 * time.Second: inSequence(abortUpdate, revert), 210 * time.Second: serves("v1")},
+			status: 1, readyAtEnd: "v1"},
 	})
 }
