@@ -53,3 +53,20 @@ func TestRestoredTaskOfOverlapStopsSlowly(t *testing.T) {
 			status: 1, readyAtEnd: "v1"},
 	})
 }
+
+// The revert finds two tasks that are starting. The one of the aborted update is the first to serve.
+func TestRevertKeepsStartingTaskOfOverlap(t *testing.T) {
+	needs.Time(t)
+	revert := inSequence(abortUpdate, dewar("job revert "+web))
+	old := restartless(overlapping(), "1", "v1 ready=100s")
+	runReleases(t, []release{
+		{name: "it serves until the revert does", prepare: waitFor(time.Minute),
+			before: old, after: restartless(overlapping(), "1", "v2 ready=100s"),
+			events: timeline{80 * time.Second: exitOld, 90 * time.Second: revert, 110 * time.Second: serves("v2"), 250 * time.Second: serves("v1")},
+			status: 1, readyAtEnd: "v1"},
+		{name: "it never serves, on a full host", prepare: waitFor(time.Minute),
+			before: old, after: restartless(overlapping(), "2.5", "v2 ready=never"),
+			events: timeline{80 * time.Second: exitOld, 90 * time.Second: revert, 200 * time.Second: serves("v1")},
+			status: 1, readyAtEnd: "v1"},
+	})
+}
