@@ -1,5 +1,7 @@
 package core
 
+import "slices"
+
 // An update or a rollback that finds an instance in an overlap stops the replacement of its old task
 // (overlap_fallback.go), unless that serves. The next task is created at once, because there may be spare capacity.
 // If there is none, it stays pending until the exit, and that time must not count against its start_timeout.
@@ -52,25 +54,21 @@ func (s *State) overlapsWithoutHold(slot Slot) bool {
 }
 
 // mayAwaitExit reports whether a pending task in flight is in an overlap, and a task of its update isFreeingCapacity.
-// One that has not exited within killTimeout no longer counts, so that the update ends.
-func (ap *applier) mayAwaitExit(pending *Task) bool {
-	if !ap.overlapsWithoutHold(pending.Slot()) {
+// It waits for at most killTimeout, so that the update ends even if that task never exits.
+func (ap *applier) mayAwaitExit(t *Task) bool {
+	if !ap.overlapsWithoutHold(t.Slot()) || ap.now.Sub(t.Events[0].At) >= killTimeout {
 		return false
 	}
-	for _, i := range ap.Jobs[pending.Job].Update.started() {
-		for _, t := range ap.ActiveTasksOf(Slot{pending.Job, i}) {
-			if ap.isFreeingCapacity(t) && ap.now.Sub(t.Since()) < killTimeout {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(ap.Jobs[t.Job].Update.started(), func(i int) bool {
+		return slices.ContainsFunc(ap.ActiveTasksOf(Slot{t.Job, i}), ap.isFreeingCapacity)
+	})
 }
 
 // restartTimeoutsAfterKill handles the exit of a task. If that isFreeingCapacity, the pending tasks of the update's
-// overlaps get their full start_timeout, as they would without an overlap.
+// overlaps get their full start_timeout, as they would without an overlap. A LOST task has freed nothing: one that
+// cannot be killed is lost again after each killTimeout.
 func (ap *applier) restartTimeoutsAfterKill(t *Task) {
-	if !ap.isFreeingCapacity(t) || ap.Jobs[t.Job].Update == nil {
+	if t.Status == TaskLost || !ap.isFreeingCapacity(t) || ap.Jobs[t.Job].Update == nil {
 		return
 	}
 	for _, i := range ap.Jobs[t.Job].Update.started() {

@@ -44,13 +44,25 @@ func TestRestoredTaskOfOverlapStopsSlowly(t *testing.T) {
 		{name: "the stop takes longer than start_timeout", prepare: waitFor(time.Minute),
 			before: withLongGrace(restartless(short, "3", "v1 ready=30s stop=70s")), after: restartless(short, "9", "v2"),
 			events: timeline{45 * time.Second: exitOld, 170 * time.Second: serves("v1")}, status: 1, output: "ROLLED_BACK", readyAtEnd: "v1"},
-		{name: "the rollback ends even if the stop does not", prepare: waitFor(time.Minute),
-			before: withLongGrace(restartless(short, "3", "v1 ready=30s stop=never")), after: restartless(short, "9", "v2"),
-			events: timeline{45 * time.Second: exitOld}, status: 1, output: "FAILED", took: 6 * time.Minute},
 		{name: "a revert while the new task serves", hosts: 2, prepare: waitFor(time.Minute),
 			before: restartless(single, "3", slow), after: restartless(single, "3", "v2 ready=20s"),
 			events: timeline{10 * time.Second: exitOld, 30 * time.Second: inSequence(abortUpdate, revert), 210 * time.Second: serves("v1")},
 			status: 1, readyAtEnd: "v1"},
+	})
+}
+
+// The kill never reaches the restored task, which keeps the only capacity for the rollback.
+func TestRollbackEndsIfRestoredTaskDoesNotStop(t *testing.T) {
+	needs.Time(t)
+	disconnect := func(f fixture) { f.taskWith("v1").Host.DisconnectExecutors() }
+	events := timeline{20 * time.Second: exitOld, 30 * time.Second: inSequence(disconnect, dewar("job rollback "+web))}
+	short := overlapping("start_timeout: 1m")
+	long := overlapping("start_timeout: 10m")
+	runReleases(t, []release{
+		{name: "short start_timeout", before: restartless(short, "3", "v1 ready=never"), after: restartless(short, "9", "v2"),
+			events: events, status: 1, output: "FAILED", took: 6 * time.Minute},
+		{name: "long start_timeout", before: restartless(long, "3", "v1 ready=never"), after: restartless(long, "9", "v2"),
+			events: events, status: 1, output: "FAILED", took: 11 * time.Minute},
 	})
 }
 
