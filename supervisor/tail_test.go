@@ -95,6 +95,7 @@ func TestErrorBeforeShutdown(t *testing.T) {
 		"an empty error":           {"level=error msg=db7|level=info msg=bye err=<nil>", 0, "level=error msg=db7"},
 		"log.Fatal with slog": {`{"level":"ERROR","msg":"no cache"}|{"level":"INFO","msg":"bind: address already in use"}`, 0,
 			"no cache […] bind: address already in use"},
+		"an unknown host":  {"ERROR no cache|INFO lookup db7: no such host", 0, "ERROR no cache […] INFO lookup db7: no such host"},
 		"adjacent in JSON": {`{"s":"F","msg":"no db7"}|{"s":"F","msg":"aborting"}`, 0, "no db7 […] aborting"},
 	} {
 		run := machine.Run{Tail: linesUpToError(strings.ReplaceAll(c.output, "|", "\n")+"\n", c.oldLines)}

@@ -174,7 +174,7 @@ func hasErrorKey(line string) bool {
 	return false
 }
 
-// systemErrors are the texts of the errno values that commonly end a server.
+// systemErrors are the texts of the errno values and resolver errors that commonly end a server.
 var systemErrors = []string{
 	"address already in use",
 	"broken pipe",
@@ -193,12 +193,15 @@ var systemErrors = []string{
 	"network is unreachable",
 	"no route to host",
 	"no space left on device",
+	"no such device",
 	"no such file or directory",
+	"no such host",
 	"not a directory",
 	"operation not permitted",
 	"permission denied",
 	"read-only file system",
 	"resource temporarily unavailable",
+	"text file busy",
 	"too many open files",
 }
 
