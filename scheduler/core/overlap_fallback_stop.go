@@ -22,20 +22,6 @@ func (s *State) mayBlockFix(t *Task) bool {
 	return runs && !t.Listed()
 }
 
-// predecessorInRevert returns the task that stays instead of old, which mayBlockFix, or nil. If an update returns the
-// instance to old's version, no other task of that version is needed. So the new task of the earlier overlap stays
-// if it is RUNNING, because it may be about to serve.
-func (s *State) predecessorInRevert(old *Task, revision int) *Task {
-	if revision <= 0 || s.rollingBack(old.Job) || !SameTasks(s.Config(old), s.Jobs[old.Job].Configs[revision]) {
-		return nil
-	}
-	t := s.Tasks[s.Instances[old.Slot()].Task]
-	if t == nil || t.Status != TaskRunning {
-		return nil
-	}
-	return t
-}
-
 // isFreeingCapacity reports whether the job's update has killed t to begin an overlap, and t is the old task of an
 // earlier overlap, or no other task of its instance serves.
 func (s *State) isFreeingCapacity(t *Task) bool {
