@@ -10,7 +10,7 @@
 # make soak       run the long repetitions and make remedies
 # make remedies   remove the safeguards of health checks one at a time, and expect failures
 # make bench      measure Dewar and its peers; writes docs/contributing/benchmarks.md and docs/contributing/bench.json
-# make sim        run the scheduler's core and store with 10,000 simulated agents
+# make sim        run the scheduler's leader and store with 10,000 simulated agents
 # make fuzz       run each fuzz test for FUZZTIME
 # make dist       build the installable packages in dist/
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -25,7 +25,7 @@ func TestShortNameAsksOnTerminal(t *testing.T) {
 	}()
 	job := task.DefaultJob()
 	job.Role, job.Environment, job.Name, job.Instances = "www", "prod", "web", 2
-	if _, err := s.Propose(t.Context(), core.Event{At: time.Now(), Created: &core.Created{Job: job}}); err != nil {
+	if _, err := s.Propose(t.Context(), fsm.Event{At: time.Now(), Created: &fsm.Created{Job: job}}); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -44,7 +44,7 @@ func TestShortNameAsksOnTerminal(t *testing.T) {
 			p.send(c.answer)
 		}
 		status, stopped := p.wait(), 0
-		s.View(func(state *core.State) { stopped = state.Counts("www/prod/web")[core.TaskKilled] })
+		s.View(func(state *fsm.State) { stopped = state.Counts("www/prod/web")[fsm.TaskKilled] })
 		if status != c.status || stopped != c.stopped {
 			t.Errorf("%s with answer %q: exit status %d and %d stopped, want %d and %d\n%s", c.key, c.answer, status, stopped, c.status, c.stopped, p.output())
 		}
@@ -64,13 +64,13 @@ func TestJobsOnTerminal(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	for name, status := range map[string]core.Status{"a": core.TaskRunning, "b": core.TaskFailed} {
+	for name, status := range map[string]fsm.Status{"a": fsm.TaskRunning, "b": fsm.TaskFailed} {
 		job := task.DefaultJob()
 		job.Role, job.Environment, job.Name = "www", "prod", name
-		if _, err := s.Propose(t.Context(), core.Event{At: time.Now(), Created: &core.Created{Job: job}}); err != nil {
+		if _, err := s.Propose(t.Context(), fsm.Event{At: time.Now(), Created: &fsm.Created{Job: job}}); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.setTaskStatus(core.Slot{Job: core.KeyOf(&job)}, status, "no such table"); err != nil {
+		if err := s.setTaskStatus(fsm.Slot{Job: fsm.KeyOf(&job)}, status, "no such table"); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -20,7 +20,7 @@
 // requests to supervisors (supervisor/control), and starts shims (launch).
 //
 // With --json, stdout contains one JSON object per line. The types are declared next to their
-// commands, and their field names are stable.
+// commands.
 //
 // The tests in this directory run the built binary; testdata/script holds most of them.
 package cli

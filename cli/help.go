@@ -30,7 +30,7 @@ const environmentHelp = `Environment variables that dewar reads. Flags take prec
     DEWAR_SCHEDULER   scheduler URL, or a comma-separated list of node URLs
     DEWAR_TOKEN       API token for the scheduler
     DEWAR_TOKEN_FILE  file containing the API token
-    DEWAR_CA_FILE     CA certificates for verifying the scheduler (alias: DEWAR_AUTHORITY)
+    DEWAR_CA_FILE     CA certificates for verifying the scheduler
 
     NO_COLOR          disables colored output`
 

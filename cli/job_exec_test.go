@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -29,8 +29,8 @@ func startInstanceTask(t *testing.T, s *shell) string {
 	if output, status := s.runPiped("job", "create", file); status != 0 {
 		t.Fatal(output)
 	}
-	slot := core.Slot{Job: "www/prod/web"}
-	if err := scheduler.setTaskStatus(slot, core.TaskRunning, ""); err != nil {
+	slot := fsm.Slot{Job: "www/prod/web"}
+	if err := scheduler.setTaskStatus(slot, fsm.TaskRunning, ""); err != nil {
 		t.Fatal(err)
 	}
 	task, err := scheduler.latestTask(slot)

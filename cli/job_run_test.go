@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -48,7 +48,7 @@ func TestLatePipelineDoesNotRepeatMigration(t *testing.T) {
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	overtake := sync.OnceFunc(func() {
 		finished := make(chan error, 1)
-		go func() { finished <- s.setTaskStatus(core.Slot{Job: "www/prod/migrate"}, core.TaskFinished, "") }()
+		go func() { finished <- s.setTaskStatus(fsm.Slot{Job: "www/prod/migrate"}, fsm.TaskFinished, "") }()
 		if err := errors.Join(deploy(s.url, &strings.Builder{}), <-finished); err != nil {
 			t.Errorf("the other pipeline: %v", err)
 		}

@@ -23,7 +23,7 @@ func TestLiveKeys(t *testing.T) {
 	p := s.start("run", "--task-id", "keys", s.writeTaskFile(twoServers))
 	t.Cleanup(func() { s.start("kill", "--now", "keys").wait() })
 	p.waitForOutput("two says run 0")
-	p.send("?")
+	p.send("\x1b[200~d\x1b[201~?") // pasted text does not detach
 	p.waitForOutput("like \"dewar restart\"")
 	p.send("x\x1b[B\x1b[B\r") // down twice
 	p.waitForOutput("log of second")
@@ -43,7 +43,6 @@ func TestLiveKeys(t *testing.T) {
 		t.Errorf("exit status %d", code)
 	}
 	p.waitForOutput("detached from task keys")
-	p.assertNoQueries()
 	if isRawMode(t, p) {
 		t.Error("the terminal is still raw")
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -30,6 +31,34 @@ func TestCommandsDoNotQueryTerminal(t *testing.T) {
 	}
 }
 
+// A live view queries the terminal. Even if the task is over before the replies arrive, they must not
+// become input of the shell.
+func TestShortRunLeavesNoReplies(t *testing.T) {
+	needs.AnyUser(t)
+	s := newShell(t)
+	const script = `"$0" run "$1"; stty -icanon min 0 time 5; echo "left over: $(wc -c) bytes"`
+	file := s.writeTaskFile(`processes: [{name: main, cmdline: "true"}]`)
+	p := startOnTerminal(t, s.env, "sh", "-c", script, programs.Path(t, "dewar"), file)
+	p.wait()
+	if !p.hasShown("1 of 1 done") || !p.hasShown("left over: 0 bytes") {
+		t.Errorf("got %q", p.output())
+	}
+}
+
+func TestNoColor(t *testing.T) {
+	needs.AnyUser(t)
+	s := newShell(t)
+	s.env = append(s.env, "NO_COLOR=yes")
+	file := s.writeTaskFile(`processes: [{name: main, cmdline: "echo text; exit 1"}]`)
+	for _, args := range [][]string{{"run", file}, {"logs", "main"}, {"status"}} {
+		p := s.start(args...)
+		p.wait()
+		if !p.hasShown("main") || regexp.MustCompile(`\x1b\[[0-9;]*[1-9]m`).MatchString(p.output()) {
+			t.Errorf("dewar %s: got %q", args[0], p.output())
+		}
+	}
+}
+
 func TestLiveTree(t *testing.T) {
 	needs.AnyUser(t)
 	s := newShell(t)
@@ -50,9 +79,8 @@ constraints: [{order: [migrate, talk, wait]}]
 	if code := p.wait(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	p.assertNoQueries()
 	for _, want := range []string{"3 of 3 done", "all processes finished", "migrate", "talk", "wait"} {
-		if !strings.Contains(p.output(), want) {
+		if !p.hasShown(want) {
 			t.Errorf("output lacks %q: %q", want, p.output())
 		}
 	}
@@ -153,7 +181,7 @@ func TestMoreProcessesThanLines(t *testing.T) {
 		t.Errorf("exit status %d", code)
 	}
 	for _, want := range []string{"FAILED", "broken", " more: "} {
-		if !strings.Contains(p.output(), want) {
+		if !p.hasShown(want) {
 			t.Errorf("output lacks %q", want)
 		}
 	}

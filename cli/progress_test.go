@@ -92,12 +92,15 @@ func TestProgressRepeatsNothing(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	const neverHealthy = `
+name: web
 processes:
   - name: web
     cmdline: exec sleep 600
     restart: always
     min_duration: 7s
-    check: {interval: 1s, initial_interval: 3s, timeout: 10s, shell: "exit 1"}
+    checks:
+      - {interval: 1s, initial_interval: 3s, timeout: 10s, shell: "exit 1"}
+      - {role: readiness, interval: 1s, timeout: 10s, shell: "true"} # its probes earn the server its restarts
 `
 	s := newShell(t)
 	output, _ := s.runPiped("run", "--detach", "--replace", "--atomic", s.writeTaskFile(neverHealthy))

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -35,31 +35,32 @@ func TestRestoreAsksOnTerminal(t *testing.T) {
 	for _, c := range []struct {
 		running bool
 		flag    string
+		prompt  string
 		answer  string
 		status  int
 	}{
-		{false, "--yes=false", "", cmdutil.ExitSuccess},
-		{true, "--yes", "", cmdutil.ExitSuccess},
-		{true, "--yes=false", "y\n", cmdutil.ExitSuccess},
-		{true, "--yes=false", "\n", cmdutil.ExitFailed},
+		{false, "--yes=false", "", "y\n", cmdutil.ExitSuccess},
+		{true, "--yes", "", "", cmdutil.ExitSuccess},
+		{true, "--yes=false", " and kill 1 task", "y\n", cmdutil.ExitSuccess},
+		{true, "--yes=false", " and kill 1 task", "\n", cmdutil.ExitFailed},
 	} {
 		job := task.DefaultJob()
 		job.Role, job.Environment, job.Name = "www", "prod", "web"
-		outcomes, err := s.Propose(t.Context(), core.Event{At: time.Now(), Created: &core.Created{Job: job}})
+		outcomes, err := s.Propose(t.Context(), fsm.Event{At: time.Now(), Created: &fsm.Created{Job: job}})
 		if err == nil && c.running {
-			_, err = s.Propose(t.Context(), core.Event{At: time.Now(), Assigned: &core.Assigned{Task: outcomes[0].Tasks[0].ID, Agent: "a1", Host: "host1"}})
+			_, err = s.Propose(t.Context(), fsm.Event{At: time.Now(), Assigned: &fsm.Assigned{Task: outcomes[0].Tasks[0].ID, Agent: "a1", Host: "host1"}})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		p := startOnTerminal(t, []string{"DEWAR_SCHEDULER=" + s.url}, programs.Path(t, "dewar"), "cluster", "restore", c.flag, backup.Name())
 		if c.answer != "" {
-			p.waitForOutput("www/prod/web/0")
-			p.waitForOutput("Really restore the backup and kill 1 task? [y/N] ")
+			p.waitForOutput("www/prod/web")
+			p.waitForOutput("Really restore the backup and remove 1 job" + c.prompt + "? [y/N] ")
 			p.send(c.answer)
 		}
 		status, restored := p.wait(), false
-		s.View(func(state *core.State) { restored = len(state.Jobs) == 0 })
+		s.View(func(state *fsm.State) { restored = len(state.Jobs) == 0 })
 		if status != c.status || restored != (c.status == cmdutil.ExitSuccess) {
 			t.Errorf("%+v: exit status %d, restored = %v\n%s", c, status, restored, p.output())
 		}

@@ -18,11 +18,8 @@ name, it refers to the one that was started last. Commands that change a task ch
 active one instead; if several are active, use the ID. On an agent,
 ROLE/ENV/NAME/INSTANCE is also a name.
 
-A generated ID begins with the task's name. Commands that change, enter or wait for a task
-reject a prefix of such an ID that ends in a letter or digit, before a separator or a digit,
-unless it includes the year: "shop" does not select shop-db, nor "pr-1" pr-12. They accept
-a prefix that ends before a letter, with a note on stderr: if no task is named web, "web"
-selects webhook. In scripts, use full IDs, or names that begin no other task's name.`
+Commands that change, enter or wait for a task accept a prefix only of a generated ID, and
+only if it includes the year: "web" does not select webhook, but "webhook-2027" does.`
 
 func newRootCommand(inv invocation) *cobra.Command {
 	root := cmdutil.RequireSubcommand(&cobra.Command{
@@ -38,7 +35,7 @@ func newRootCommand(inv invocation) *cobra.Command {
 	root.SetOut(inv.io.Out)
 	root.SetErr(inv.io.ErrOut)
 
-	finder := &tasks.Finder{Getenv: inv.getenv, IO: inv.io}
+	finder := &tasks.Finder{Getenv: inv.getenv}
 	flags := root.PersistentFlags()
 	flags.StringVar(&finder.Root, "root", "", "store tasks in `DIR` (environment: DEWAR_ROOT; default: /var/lib/dewar/tasks for root, otherwise ~/.local/state/dewar/tasks)")
 	flags.StringVar(&finder.MesosRoot, "mesos-root", "", "also look for tasks in `DIR`, the Mesos agent's work directory (environment: DEWAR_MESOS_ROOT; default: /var/lib/mesos)")

@@ -39,7 +39,9 @@ func TestLogsKeepOnlyColorsOnTerminal(t *testing.T) {
 		if code := p.wait(); code != 0 || !strings.Contains(p.output(), shown) || strings.Contains(p.output(), "title") {
 			t.Errorf("dewar %q on a terminal: status %d, output %q", args, code, p.output())
 		}
-		p.assertNoQueries()
+		if strings.Contains(p.output(), "\x1b[6n") {
+			t.Errorf("dewar %q passed a query to the terminal: %q", args, p.output())
+		}
 	}
 	for _, args := range [][]string{{"run", "--logs", file}, {"logs", "t"}, {"tail", "t"}} {
 		if out, _ := s.runPiped(args...); !strings.Contains(out, written+"\n") {

@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,12 +19,13 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/logging"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
+	"github.com/dewarhq/dewar/test/support/updates"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
@@ -31,6 +36,9 @@ type testScheduler struct {
 	url  string
 	stop context.CancelFunc
 	done chan error
+
+	driver *updates.Driver
+	proxy  *httptest.Server
 }
 
 func startScheduler(dir, sandboxes string, logf func(string, ...any)) (*testScheduler, error) {
@@ -47,7 +55,7 @@ func startScheduler(dir, sandboxes string, logf func(string, ...any)) (*testSche
 	if err := s.UpgradeFormat(context.Background()); err != nil { // as a leader does
 		return nil, errors.Join(err, s.Close())
 	}
-	svc, err := service.New(service.Config{Store: s, Version: "9", Log: log, Directory: func(_ string, t *core.Task) string {
+	svc, err := service.New(service.Config{Store: s, Version: "9", Log: log, Directory: func(_ string, t *fsm.Task) string {
 		return filepath.Join(sandboxes, t.ID)
 	}})
 	if err != nil {
@@ -57,21 +65,33 @@ func startScheduler(dir, sandboxes string, logf func(string, ...any)) (*testSche
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	target, err := url.Parse(server.URL())
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+
+	// A command sees an update only after its next steps, so that no script has to wait for them.
+	driver := updates.NewDriver(s)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.ModifyResponse = func(resp *http.Response) error { return driver.Advance(resp.Request.Context()) }
+	proxy := httptest.NewServer(forward)
+
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(ctx) }()
-	return &testScheduler{s, server.URL(), stop, done}, nil
+	return &testScheduler{Store: s, url: proxy.URL, stop: stop, done: done, driver: driver, proxy: proxy}, nil
 }
 
 func (s *testScheduler) close() error {
 	s.stop()
+	s.proxy.Close()
 	return errors.Join(<-s.done, s.Close())
 }
 
 // latestTask waits until an instance has a task and returns it.
-func (s *testScheduler) latestTask(slot core.Slot) (t *core.Task, err error) {
+func (s *testScheduler) latestTask(slot fsm.Slot) (t *fsm.Task, err error) {
 	found := wait.Poll(wait.DefaultTimeout, func() bool {
-		s.View(func(state *core.State) {
+		s.View(func(state *fsm.State) {
 			if inst := state.Instances[slot]; inst != nil {
 				t = state.Tasks[inst.Task]
 			}
@@ -86,25 +106,25 @@ func (s *testScheduler) latestTask(slot core.Slot) (t *core.Task, err error) {
 
 // setTaskStatus sets the status of the latest task of an instance, as Mesos would report it.
 // A task without an agent is first placed on hostN, where N is the instance.
-func (s *testScheduler) setTaskStatus(slot core.Slot, status core.Status, message string) error {
+func (s *testScheduler) setTaskStatus(slot fsm.Slot, status fsm.Status, message string) error {
 	t, err := s.latestTask(slot)
 	if err != nil {
 		return err
 	}
-	var events []core.Event
-	if i := slot.Instance; t.Status == core.TaskPending {
-		events = append(events, core.Event{At: time.Now(), Assigned: &core.Assigned{
+	var events []fsm.Event
+	if i := slot.Instance; t.Status == fsm.TaskPending {
+		events = append(events, fsm.Event{At: time.Now(), Assigned: &fsm.Assigned{
 			Task: t.ID, Agent: fmt.Sprintf("A%d", i), Host: fmt.Sprintf("host%d", i), Ports: map[string]int{"http": 31000 + i},
 		}})
 	}
-	events = append(events, core.Event{At: time.Now(), Reported: &core.Reported{Task: t.ID, Status: status, Message: message}})
+	events = append(events, fsm.Event{At: time.Now(), Reported: &fsm.Reported{Task: t.ID, Status: status, Message: message}})
 	outcomes, err := s.Propose(context.Background(), events...)
 	for _, o := range outcomes {
 		if o.Rejection != nil {
 			err = errors.Join(err, o.Rejection)
 		}
 	}
-	return err
+	return errors.Join(err, s.driver.Advance(context.Background()))
 }
 
 // startScriptScheduler starts a scheduler and sets DEWAR_SCHEDULER, so that dewar finds it.
@@ -126,9 +146,9 @@ func setScriptTaskStatus(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: becomes JOB/INSTANCE STATUS [MESSAGE]")
 	}
-	var slot core.Slot
+	var slot fsm.Slot
 	ts.Check(slot.UnmarshalText([]byte(args[0])))
-	ts.Check(ts.Value("scheduler").(*testScheduler).setTaskStatus(slot, core.Status(args[1]), strings.Join(args[2:], " ")))
+	ts.Check(ts.Value("scheduler").(*testScheduler).setTaskStatus(slot, fsm.Status(args[1]), strings.Join(args[2:], " ")))
 }
 
 // On a terminal a job's progress is a bar that is redrawn in place.
@@ -151,7 +171,7 @@ func TestProgressOnTerminal(t *testing.T) {
 	p := startOnTerminal(t, []string{"DEWAR_SCHEDULER=" + s.url, "TERM=xterm"}, programs.Path(t, "dewar"), "job", "create", "--wait", file)
 	for i := range 2 {
 		p.waitForOutput(strings.Repeat("█", 10*i) + "░░░░░░░░░░  " + strconv.Itoa(i) + " of 2")
-		if err := s.setTaskStatus(core.Slot{Job: "www/prod/web", Instance: i}, core.TaskRunning, ""); err != nil {
+		if err := s.setTaskStatus(fsm.Slot{Job: "www/prod/web", Instance: i}, fsm.TaskRunning, ""); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -126,8 +126,8 @@ func TestSSH(t *testing.T) {
 	key := currentUser.Username + "/prod/web"
 	var dirs []string
 	for i := range 3 {
-		slot := core.Slot{Job: core.Key(key), Instance: i}
-		if err := s.setTaskStatus(slot, core.TaskRunning, ""); err != nil {
+		slot := fsm.Slot{Job: fsm.Key(key), Instance: i}
+		if err := s.setTaskStatus(slot, fsm.TaskRunning, ""); err != nil {
 			t.Fatal(err)
 		}
 		task, err := s.latestTask(slot)

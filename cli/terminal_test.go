@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/charmbracelet/x/vt"
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -25,7 +27,8 @@ type terminal struct {
 
 	mu      sync.Mutex
 	buf     bytes.Buffer
-	changed chan struct{} // capacity 1
+	screens strings.Builder // the screen after each read; a live view writes only the cells that change
+	changed chan struct{}   // capacity 1
 }
 
 // startOnTerminal starts a program on a terminal with 24 lines and 80 columns.
@@ -79,11 +82,16 @@ func openPTY(t *testing.T) (master, slave *os.File) {
 
 func (t *terminal) readOutput() {
 	defer close(t.done)
+	screen := vt.NewEmulator(80, 24)
+	defer screen.Close()
+	go t.replyToQueries(screen)
 	b := make([]byte, 4096)
 	for {
 		n, err := t.master.Read(b)
+		screen.Write(b[:n])
 		t.mu.Lock()
 		t.buf.Write(b[:n])
+		t.screens.WriteString(screen.String() + "\n")
 		t.mu.Unlock()
 		select {
 		case t.changed <- struct{}{}:
@@ -95,21 +103,49 @@ func (t *terminal) readOutput() {
 	}
 }
 
+// replyToQueries passes the terminal's replies to the program, with the delay of a remote login.
+func (t *terminal) replyToQueries(screen io.Reader) {
+	const latency = 50 * time.Millisecond
+	replies := make(chan []byte, 100)
+	defer close(replies)
+	go func() {
+		for reply := range replies {
+			time.Sleep(latency)
+			t.master.Write(reply)
+		}
+	}()
+	for {
+		b := make([]byte, 256)
+		n, err := screen.Read(b)
+		if err != nil {
+			return
+		}
+		replies <- b[:n]
+	}
+}
+
+// hasShown reports whether the program has written text, or has had it on the screen.
+func (t *terminal) hasShown(text string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.Contains(t.buf.String(), text) || strings.Contains(t.screens.String(), text)
+}
+
 func (t *terminal) output() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.buf.String()
 }
 
-// waitForOutput waits until the program has written text.
+// waitForOutput waits until the program has shown text.
 func (t *terminal) waitForOutput(text string) {
 	t.t.Helper()
 	deadline := time.After(wait.DefaultTimeout)
-	for !strings.Contains(t.output(), text) {
+	for !t.hasShown(text) {
 		select {
 		case <-t.changed:
 		case <-t.done:
-			if !strings.Contains(t.output(), text) {
+			if !t.hasShown(text) {
 				t.t.Fatalf("program exited without writing %q; output:\n%q", text, t.output())
 			}
 		case <-deadline:
@@ -136,21 +172,6 @@ func (t *terminal) wait() int {
 		t.t.Fatal(err)
 	}
 	return t.cmd.ProcessState.ExitCode()
-}
-
-// assertNoQueries fails the test if the program queried the terminal. It would discard
-// user input while waiting for the response, or the response would reach the shell
-// afterwards.
-func (t *terminal) assertNoQueries() {
-	t.t.Helper()
-	for name, query := range map[string]string{
-		"background color": "\x1b]11;?", "foreground color": "\x1b]10;?",
-		"cursor position": "\x1b[6n", "device attributes": "\x1b[c",
-	} {
-		if strings.Contains(t.output(), query) {
-			t.t.Errorf("program queried the terminal's %s:\n%q", name, t.output())
-		}
-	}
 }
 
 // isRawMode reports whether the terminal is in raw mode.

@@ -27,5 +27,4 @@ processes:
 	if code := p.wait(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	p.assertNoQueries()
 }

@@ -18,12 +18,30 @@ groups:
           description: Tasks keep running, but their alerts cannot fire. Check `systemctl status dewar-observer` on that host.
 
       # The alerts below get their labels key, job_instance and subject from this rule. The subject
-      # is KEY/INSTANCE, or else the task. Older observers do not export dewar_task_info.
+      # is KEY/INSTANCE, or else the task.
       - record: task:subject:info
         expr: >-
           label_join(group by (instance, task, key, job_instance) (dewar_task_info{key!=""}), "subject", "/", "key", "job_instance")
           or on (instance, task)
-          label_join(group by (instance, task) (dewar_task_info or dewar_task_state or dewar_task_trouble), "subject", "", "task")
+          label_join(group by (instance, task) (dewar_task_info), "subject", "", "task")
+
+      # The names whose latest task has failed. The scheduler's alerts cover the tasks of a cluster.
+      - record: name:failed:info
+        expr: >-
+          group by (instance, name, kind) (
+            dewar_task_launch_timestamp_seconds == on (instance, name) group_left max by (instance, name) (dewar_task_launch_timestamp_seconds)
+            and on (instance, task) dewar_task_state{state="FAILED"}
+          )
+
+      - alert: DewarTaskFailed
+        # max_over_time bridges the runs of a task that is started often, and always fails.
+        expr: max_over_time(name:failed:info[2m])
+        for: 5m
+        labels: {severity: '{{ if eq $labels.kind "service" }}critical{{ else }}warning{{ end }}'}
+        annotations:
+          summary: "The task {{ $labels.name }} on {{ $labels.instance }} has failed"
+          description: Run `dewar why {{ $labels.name }}` on that host for the cause.
+          page: http://{{ $labels.instance }}/tasks/{{ $labels.name }}
 
       - alert: DewarCheckUnhealthy
         expr: (dewar_check_healthy == 0) * on (instance, task) group_left (key, job_instance, subject) task:subject:info
@@ -74,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.subject }} {{ $labels.process }} has used over 95% of its memory limit for 15 minutes"
-          description: Usage excludes reclaimable cache, unless the observer is too old to report that. `dewar top` shows both.
+          description: Usage excludes reclaimable cache where the kernel reports that. `dewar top` shows both.
           page: http://{{ $labels.instance }}/tasks/{{ $labels.task }}
 
       - alert: DewarOutOfMemory
@@ -175,6 +193,27 @@ groups:
         annotations:
           summary: The Mesos master has not confirmed tasks of {{ $labels.key }}, so their hosts may be down
           description: Run "dewar job why {{ $labels.key }}".
+
+      - alert: DewarAgentLost
+        # max_over_time bridges a change of the leader. The scheduler can see an agent's return five minutes
+        # late, so a shorter "for" would also report a reboot.
+        expr: max by (host) (max_over_time(dewar_scheduler_agent_lost[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The Mesos agent on {{ $labels.host }} is lost
+          description: Its tasks may still be running. Repair the host, or run `dewar cluster drain {{ $labels.host }}` if it stays down.
+
+      - alert: DewarCapacityLow
+        expr: >-
+          label_replace(max(dewar_scheduler_free_cpus / (dewar_scheduler_free_cpus + dewar_scheduler_placed_cpus)), "resource", "CPU", "", "") < 0.1
+          or label_replace(max(dewar_scheduler_free_memory_bytes / (dewar_scheduler_free_memory_bytes + dewar_scheduler_placed_memory_bytes)), "resource", "memory", "", "") < 0.1
+          or label_replace(max(dewar_scheduler_free_disk_bytes / (dewar_scheduler_free_disk_bytes + dewar_scheduler_placed_disk_bytes)), "resource", "disk", "", "") < 0.1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Only {{ $value | humanizePercentage }} of the cluster's {{ $labels.resource }} is free
+          description: The tasks of a lost or drained host may not fit elsewhere. `dewar cluster agents` shows what each host has free.
 
       - alert: DewarInstancesWait
         expr: max by (status) (dewar_scheduler_instances{status="PENDING"}) > 0

@@ -90,6 +90,17 @@ func (e *executor) launchTask(ctx context.Context, t session.Task) {
 	e.startSupervisor(ctx, req, resumed, err)
 }
 
+// closeDir closes the directory of a new task to other accounts. Another host may have what this one lacks.
+func (e *executor) closeDir(l *task.Launch) error {
+	if err := sandbox.ResolveAllowedUsers(l); err != nil {
+		return err
+	}
+	if err := sandbox.CheckACLs(l, string(e.Supervisor.Dir)); err != nil {
+		return err
+	}
+	return sandbox.CloseNewDir(e.Supervisor.Dir, l)
+}
+
 // startSupervisor writes task.json and starts the task's supervisor. A non-nil err is the
 // reason why the request is invalid.
 func (e *executor) startSupervisor(ctx context.Context, req taskinfo.Request, resumed bool, err error) {
@@ -101,9 +112,15 @@ func (e *executor) startSupervisor(ctx context.Context, req taskinfo.Request, re
 	case err != nil && resumed:
 		e.log("cannot announce the task, which keeps running: %v", err)
 	case err != nil:
-		e.step(ctx, session.TaskInvalid{Message: formatSentence(err)})
+		isUnsupported := errors.As(err, new(*task.UnsupportedFormatError))
+		e.step(ctx, session.TaskInvalid{Message: formatSentence(err), UnsupportedFormat: isUnsupported})
 		return
 	case !resumed:
+		if err := e.closeDir(&req.Launch); err != nil {
+			member.Close()
+			e.step(ctx, session.TaskInvalid{Message: formatSentence(err), HostFault: true})
+			return
+		}
 		if err := e.linkVolumes(&req); err != nil {
 			member.Close()
 			e.step(ctx, session.TaskInvalid{Message: formatSentence(err)})
@@ -170,7 +187,7 @@ func (e *executor) parseRequest(ctx context.Context, t session.Task, resumed boo
 	if err := cmp.Or(hostErr, err); err != nil {
 		return req, err
 	}
-	req.Launch.Groups, req.Launch.GroupsWhy = e.chooseCgroups(ctx, &req.Launch.Task)
+	req.Launch.Groups, req.Launch.GroupsWhy, req.Launch.GroupsCause = e.chooseCgroups(ctx, &req.Launch.Task)
 	return req, nil
 }
 
@@ -186,6 +203,7 @@ func (e *executor) readLaunch() (task.Launch, error) {
 // writeTask writes task.json atomically. It syncs the file only if the task requests it,
 // because no container survives a host reboot.
 func (e *executor) writeTask(launch task.Launch) error {
+	launch.VerifyAgent = e.Agent.VerifyImplied && !e.Agent.TLS.SkipVerify
 	data, err := launch.Encode()
 	if err != nil {
 		return err

@@ -14,7 +14,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// chooseCgroups decides which cgroups the task gets, and returns the reason for task.CgroupsNone.
+// chooseCgroups decides which cgroups the task gets, and returns the reason and the cause for task.CgroupsNone.
 // On cgroup v2, a cgroup that also contains unrelated processes cannot delegate controllers,
 // and an agent without a v2 launcher keeps all its executors in its own cgroup. An executor
 // that runs as root therefore moves the container into a systemd scope before the task starts. An
@@ -22,34 +22,38 @@ import (
 //
 // If this process is killed meanwhile, the next one finds the container in its scope, or moves
 // it. An already launched task stays where it is, and the result is unused.
-func (e *executor) chooseCgroups(ctx context.Context, t *task.Task) (mode task.CgroupMode, reason string) {
+func (e *executor) chooseCgroups(ctx context.Context, t *task.Task) (mode task.CgroupMode, reason string, cause task.NoCgroupsCause) {
 	if _, err := os.Lstat(e.Supervisor.Dir.TaskJSON()); err == nil {
-		return task.CgroupsAuto, ""
+		return task.CgroupsAuto, "", ""
 	}
 	host, err := cgroup.Detect()
 	if err == nil && host.Mode == cgroup.None {
-		return task.CgroupsNone, host.Reason
+		if host.InMesosLeaf {
+			cause = task.NoCgroupsInMesosLeaf
+		}
+		return task.CgroupsNone, host.Reason, cause
 	}
 	if err != nil || host.Mode != cgroup.V2 {
-		return task.CgroupsAuto, "" // the supervisor detects this itself
+		return task.CgroupsAuto, "", "" // the supervisor detects this itself
 	}
 	container := containerPids(os.Getppid())
 	others, err := host.ForeignProcs(append(container, os.Getpid())...)
 	if err != nil {
-		return task.CgroupsAuto, ""
+		return task.CgroupsAuto, "", ""
 	}
 	if len(others) == 0 {
-		return useOwnCgroup(host)
+		mode, reason = useOwnCgroup(host)
+		return mode, reason, ""
 	}
 	reason = fmt.Sprintf("the container's cgroup %s contains other processes (such as %d), so it cannot delegate controllers", host.Own[cgroup.UnifiedKey], others[0])
 	if os.Geteuid() != 0 {
-		return task.CgroupsNone, reason + "; run the executor as root to get a dedicated cgroup from systemd"
+		return task.CgroupsNone, reason + "; run the executor as root to get a dedicated cgroup from systemd", ""
 	}
 	if err := scope.Own(ctx, sandbox.TaskWeights(t, t.Limits()), container...); err != nil {
 		e.scopeFailed = true
-		return task.CgroupsNone, fmt.Sprintf("%s, and creating a systemd scope failed: %v", reason, err)
+		return task.CgroupsNone, fmt.Sprintf("%s, and creating a systemd scope failed: %v", reason, err), ""
 	}
-	return task.CgroupsExclusive, ""
+	return task.CgroupsExclusive, "", ""
 }
 
 // rejectIfHostStopping rejects the task if the host is shutting down, and reports whether it has.

@@ -38,6 +38,9 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	e.Agent.Log, e.Announce.Log = e.log, e.log
+	if e.launchedUnverified() {
+		e.Agent.TLS.SkipVerify = true
+	}
 	var err error
 	if e.agent, err = agent.Open(e.Agent); err != nil {
 		return errors.Join(err, e.journal.Close())
@@ -46,6 +49,16 @@ func Run(ctx context.Context, c Config) error {
 	e.stopPull()
 	e.orphans.close()
 	return errors.Join(err, e.close())
+}
+
+// launchedUnverified reports whether an earlier release has launched the task without verifying the
+// agent. If verification began now and failed, the agent would kill the task.
+func (e *executor) launchedUnverified() bool {
+	if !e.Agent.VerifyImplied {
+		return false
+	}
+	l, err := e.readLaunch()
+	return err == nil && !l.VerifyAgent
 }
 
 // executor holds a session with an agent and everything that the session controls. Its fields

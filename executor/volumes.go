@@ -13,7 +13,6 @@ import (
 
 	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/executor/taskinfo"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox"
 )
 
@@ -31,7 +30,7 @@ func (e *executor) identifyStorage(req *taskinfo.Request, resumed bool) session.
 		case resumed: // its supervisor starts no further process
 			v.Identity = known
 		case ok:
-			message := formatSentence(errors.New("volume " + v.ID + health.VanishedMarker + vanished.Problem))
+			message := formatSentence(errors.New("volume " + v.ID + " has vanished: " + vanished.Problem))
 			return session.TaskInvalid{Message: message, HostFault: true, Vanished: map[string]string{v.ID: vanished.Problem}}
 		default:
 			return session.TaskInvalid{Message: formatSentence(fmt.Errorf("check storage %s: %w", v.Entry.Name, err)), HostFault: true}

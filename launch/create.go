@@ -26,7 +26,7 @@ var ErrExists = errors.New("a task with that ID already exists")
 // behind on failure. populate adds to the directory while it has a temporary
 // name. Its error is returned unchanged.
 func CreateDir(root string, l task.Launch, populate func(task.Dir) error) (task.Dir, error) {
-	partial, err := StageDir(root, l.ID, func(task.Dir) error { return nil })
+	partial, err := StageDir(root, &l, func(task.Dir) error { return nil })
 	if err != nil {
 		return "", err
 	}
@@ -35,23 +35,26 @@ func CreateDir(root string, l task.Launch, populate func(task.Dir) error) (task.
 
 // StageDir is the first half of CreateDir. It returns the populated directory under its temporary
 // name, which another process may pass to CommitDir.
-func StageDir(root, id string, populate func(task.Dir) error) (task.Dir, error) {
+func StageDir(root string, l *task.Launch, populate func(task.Dir) error) (task.Dir, error) {
 	if err := createRoot(root); err != nil {
 		return "", fmt.Errorf("create the task root: %w", err)
 	}
-	partial := filepath.Join(root, partialName(id))
+	partial := filepath.Join(root, partialName(l.ID))
 	if err := os.Mkdir(partial, 0o711); err != nil {
 		return "", fmt.Errorf("create task directory in %s: %w", root, err)
 	}
-	if err := populatePartial(partial, populate); err != nil {
+	if err := populatePartial(partial, l, populate); err != nil {
 		return "", errors.Join(err, os.RemoveAll(partial))
 	}
 	return task.Dir(partial), nil
 }
 
-func populatePartial(partial string, populate func(task.Dir) error) error {
+func populatePartial(partial string, l *task.Launch, populate func(task.Dir) error) error {
 	if err := os.Chmod(partial, 0o711); err != nil { // independent of the umask
 		return fmt.Errorf("set task directory permissions: %w", err)
+	}
+	if err := sandbox.CloseNewDir(task.Dir(partial), l); err != nil {
+		return err
 	}
 	lock, err := filelock.Lock(task.Dir(partial).Lock())
 	if err != nil {

@@ -10,11 +10,11 @@ import (
 // sourceDir returns the base directory for the request's relative paths: the task file's
 // directory, or the working directory if there is no file.
 func (r *Request) sourceDir() (string, error) {
-	name := ""
+	dir := "."
 	if r.File != nil {
-		name = r.File.Name
+		dir = r.File.ResolvePath(".")
 	}
-	dir, err := filepath.Abs(filepath.Dir(name))
+	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", &SystemError{fmt.Errorf("resolve the task file's directory: %w", err)}
 	}

@@ -17,7 +17,8 @@
 //	           fails if the caller does not own the directory or task.json is missing
 //	StartOver  makes a finished task active again, with its sandbox, ports and ID range
 //	Pending    marks a task whose stop is part of a restart or replacement. LockName
-//	           serializes those, and LockSwitch orders them with a later stop
+//	           serializes those, and LockSwitch orders them with a later stop. RecordRetry
+//	           shows other commands why the start is delayed
 //	Undo       the file from which an interrupted replacement is undone
 //	Deferral   entitles a process to resume a task once there is disk space
 //	Call       sends a request to the supervisor, waiting for one that is starting

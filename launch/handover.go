@@ -27,7 +27,7 @@ func HandoverFrom(root string, v *taskdir.View) Handover {
 	}
 	h := Handover{From: v.Dir}
 	for _, s := range v.Launch.Task.Storage {
-		h.Volumes = append(h.Volumes, Volume{Root: root, Task: v.Launch.Task.Name, Name: s.Name})
+		h.Volumes = append(h.Volumes, Volume{Root: root, Task: v.Launch.VolumeOwner(), Name: s.Name})
 	}
 	return h
 }

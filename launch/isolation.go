@@ -37,6 +37,7 @@ type hostInfo struct {
 	foreignProcs []int  // processes that prevent our cgroup from delegating controllers
 	ownCgroup    string // this process's cgroup
 	inTask       bool   // this process belongs to a Dewar task or a Mesos container
+	inMesosLeaf  bool   // see cgroup.Host
 }
 
 // detectHost queries the kernel. It creates nothing.
@@ -51,7 +52,7 @@ func detectHost() (hostInfo, error) {
 	if err != nil {
 		return hostInfo{}, &SystemError{err}
 	}
-	return hostInfo{mode: h.Mode, reason: h.Reason, foreignProcs: foreignProcs, ownCgroup: h.Own[cgroup.UnifiedKey], inTask: h.InTask}, nil
+	return hostInfo{mode: h.Mode, reason: h.Reason, foreignProcs: foreignProcs, ownCgroup: h.Own[cgroup.UnifiedKey], inTask: h.InTask, inMesosLeaf: h.InMesosLeaf}, nil
 }
 
 // chooseCgroups decides which cgroups a task gets and, for CgroupsNone, returns the reason. It

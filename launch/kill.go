@@ -18,7 +18,7 @@ func Kill(ctx context.Context, dir task.Dir, req taskdir.StopRequest, timeout ti
 	defer cancel()
 	var wakeErr error
 	grace := task.Duration(req.Grace)
-	err = Call(callCtx, dir, control.PathKill, control.Kill{Grace: &grace, Reason: req.Reason, Shutdown: req.Shutdown}, nil, func() error {
+	err = Call(callCtx, dir, control.PathKill, control.Kill{Grace: &grace, Reason: req.Reason, Cause: req.Cause, Shutdown: req.Shutdown}, nil, func() error {
 		wakeErr = wake()
 		return wakeErr
 	})

@@ -2,8 +2,10 @@ package launch
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,38 +18,93 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// PrepareOneOff returns a launch that runs argv once, with the settings of one process of the
-// launch in dir. Of the request, only EnterScope is used. Errors are as for Prepare.
-func PrepareOneOff(req Request, dir task.Dir, original *task.Launch, process string, argv []string, now time.Time) (l task.Launch, err error) {
+// OneOff describes a command that runs once, with the settings of one process of another task.
+type OneOff struct {
+	Dir      task.Dir     // of the other task
+	Original *task.Launch // its launch
+	Process  string       // may be empty if all processes have the same settings
+	Argv     []string
+	Storage  bool // the command gets the volumes of the other task
+}
+
+// Prepare returns the launch of the command's task. Of the request, only EnterScope is used. Errors are
+// as for the function Prepare.
+func (o OneOff) Prepare(req Request, now time.Time) (l task.Launch, err error) {
+	original := o.Original
 	l = *original
-	if l.Task, err = oneoff.Derive(&original.Task, process, argv); err != nil {
+	if l.Task, err = oneoff.Derive(&original.Task, o.Process, o.Argv); err != nil {
 		return l, err
 	}
 	l.ID = task.NewID(l.Task.Name, now, randomNumber())
+	dir := task.Dir(filepath.Join(filepath.Dir(string(o.Dir)), l.ID))
 	if original.Sandbox != "" {
-		l.Sandbox = task.Dir(filepath.Join(filepath.Dir(string(dir)), l.ID)).Sandbox()
+		l.Sandbox = dir.Sandbox()
 	}
-	l.Task, err = oneoff.WithoutStorage(l.Task, func(data string) string {
-		return storageReplacer(dir, &original.Task).Replace(replaceSandbox(data, original, l.Sandbox))
-	})
+	if o.Storage {
+		err = o.keepStorage(&l, dir)
+	} else {
+		err = o.dropStorage(&l)
+	}
 	if err != nil {
 		return l, err
 	}
-	l.Task.Processes[0].Argv = argv // the user may name any path
+	l.Task.Processes[0].Argv = o.Argv // the user may name any path
 	l.Launched = now.UnixNano()
 	l.OneOff = true
 	l.Service = false
 	l.Ports = nil
-	l.StrictStorage = false
-	l.MappedUser = ""
 	l.Images = maps.Clone(original.Images)
 	maps.DeleteFunc(l.Images, func(name string, _ task.Image) bool { return !slices.Contains(l.Task.ImageNames(), name) })
 	if original.Groups == task.CgroupsNone {
 		return l, nil
 	}
 	req.EnterScope(sandbox.TaskWeights(&l.Task, l.Task.Limits()))
-	l.Groups, l.GroupsWhy, err = req.cgroups()
+	err = req.setCgroups(&l)
 	return l, err
+}
+
+// keepStorage gives l, the launch for dir, the volumes of the original task.
+func (o OneOff) keepStorage(l *task.Launch, dir task.Dir) (err error) {
+	if len(o.Original.Task.Storage) == 0 {
+		return errors.New("--storage requires a task with storage")
+	}
+	l.VolumesOf = o.Original.VolumeOwner()
+	l.MappedUser = sandbox.MappedUser(o.Original) // it may be the user of another process's image
+	if audience := sandbox.FindAudience(o.Original, sandbox.LookupUser); audience.ClosesVolumes {
+		l.AllowedUIDs = append(audience.UIDs, 0) // so that they stay as they are, even if the command is root's
+	}
+	// A path in the original's directory leads to its sandbox, or to one of its links to a volume.
+	oldPrefix := escapeJSON(string(o.Dir) + "/")
+	newPrefix := escapeJSON(string(dir) + "/")
+	l.Task, err = oneoff.WithStorage(l.Task, o.Original.Task.Storage, func(data string) string {
+		return strings.ReplaceAll(data, oldPrefix, newPrefix)
+	})
+	return err
+}
+
+// dropStorage removes all references to the volumes of the original task from l.
+func (o OneOff) dropStorage(l *task.Launch) (err error) {
+	l.VolumesOf = ""
+	l.MappedUser = ""
+	l.StrictStorage = false
+	l.Task, err = oneoff.WithoutStorage(l.Task, func(data string) string {
+		return storageReplacer(o.Dir, &o.Original.Task).Replace(replaceSandbox(data, o.Original, l.Sandbox))
+	})
+	return err
+}
+
+// CreateDir is the function CreateDir for the launch that Prepare has returned. It prepares the volumes
+// as a start of the original task would, because their owners and modes depend on all of its processes.
+func (o OneOff) CreateDir(l task.Launch, populate func(task.Dir) error) (task.Dir, error) {
+	dir, err := CreateDir(filepath.Dir(string(o.Dir)), l, populate)
+	if err != nil || !o.Storage {
+		return dir, err
+	}
+	sandbox.RestoreUsers(dir, o.Original)
+	if err := sandbox.ChownStorage(dir, o.Original); err != nil {
+		return "", errors.Join(err, os.RemoveAll(string(dir)))
+	}
+	return dir, nil
 }
 
 // storageReplacer replaces, in JSON, the paths to which {{storage.NAME}} was bound for the task in dir.

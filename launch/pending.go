@@ -10,7 +10,10 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -25,6 +28,7 @@ type Pending struct {
 	undo    *Undo    // nil unless the task is being replaced
 	lock    *filelock.RecordLock
 	file    fs.FileInfo // identifies the mark; see TakenOver
+	self    proc.Stat   // identifies this process; see RecordRetry
 }
 
 // MarkPending marks a task until Close is called or this process exits.
@@ -33,8 +37,12 @@ func MarkPending(dir task.Dir) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If one of these fails, other commands may not see a retry, which is no reason to reject the operation.
+	self, _ := proc.ReadStat(os.Getpid())
+	_ = unix.Fallocate(lock.Fd(), unix.FALLOC_FL_KEEP_SIZE, 0, startRetrySize)
+
 	file, _ := os.Lstat(dir.PendingStart()) // nil if it is already canceled
-	return &Pending{Dir: dir, current: dir, aside: task.Dir(partialName(string(dir))), lock: lock, file: file}, nil
+	return &Pending{Dir: dir, current: dir, aside: task.Dir(partialName(string(dir))), lock: lock, file: file, self: self}, nil
 }
 
 // TakeOverPending is like MarkPending, but first cancels the mark of any other process. The caller must
@@ -169,6 +177,8 @@ func lockPath(root, suffix string) string {
 	return filepath.Join(root, fmt.Sprintf(".lock-%d%s", os.Geteuid(), suffix))
 }
 
+func nameLockPath(root, name string) string { return lockPath(root, "-"+name) }
+
 // LockName serializes the restarts and replacements of the tasks with one name or, unless id is
 // empty, of the one with that ID. It calls onWait before it blocks. The lock is held until all copies
 // of the file are closed.
@@ -178,7 +188,7 @@ func LockName(root, name, id string, onWait func()) (*os.File, error) {
 		return nil, err
 	}
 	switchLock.Close()
-	lock, err := os.OpenFile(lockPath(root, "-"+name), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	lock, err := os.OpenFile(nameLockPath(root, name), os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return nil, err
 	}

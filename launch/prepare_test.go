@@ -89,9 +89,7 @@ processes:
 			t.Errorf("%s runs in %s, want %s", p.Name, got, want[i])
 		}
 	}
-	if diff, _, err := Compare(req, l); err != nil || len(diff) > 0 {
-		t.Errorf("Compare with the same request = %q, %v; want no difference", diff, err)
-	}
+	checkDiff(t, Compare, req, l, "")
 	single := SingleProcessTask("simple", []string{"true"})
 	single.Cwd = "."
 	cwd, err := os.Getwd()
@@ -108,8 +106,8 @@ func TestPrepareSetsPath(t *testing.T) {
 	for _, c := range []struct{ file, env, want string }{
 		{"path: /opt/bin:/bin\n", "", "/opt/bin:/bin"},
 		{"path: /opt/bin:/bin\n", "/mine", "/mine"},
-		{"most-snooze: 1h\n", "", sandbox.DefaultPath},
-		{"path: /opt/bin\n  what is this\n", "", sandbox.DefaultPath},
+		{"max-snooze: 1h\n", "", sandbox.DefaultPath},
+		{"path: /opt/bin\nwhat is this\n", "", sandbox.DefaultPath},
 	} {
 		t.Setenv("DEWAR_PATH", c.env)
 		settings := filepath.Join(t.TempDir(), "executor.yaml")

@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // Reset restarts from scratch a task that was stopped only by a host shutdown (see
@@ -61,11 +62,7 @@ func replaceJournal(dir task.Dir, restart bool, makeRecords func(*machine.Machin
 }
 
 func replaceJournalLocked(dir task.Dir, restart bool, makeRecords func(*machine.Machine, machine.Instant) ([]machine.Record, error)) error {
-	data, err := os.ReadFile(dir.TaskJSON())
-	if err != nil {
-		return err
-	}
-	l, err := task.ReadLaunch(data)
+	l, err := taskdir.ReadLaunch(dir)
 	if err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func enterScope(ctx context.Context, w cgroup.Weights) (entered bool, err error)
 // start there.
 var scopeState struct {
 	sync.Mutex
-	entered  bool // this process has entered a scope for a task that it woke
+	entered  bool // this process has entered a scope, which the next task must not share
 	required bool // never wake a task without a scope; see RequireScopes
 }
 
@@ -91,15 +91,20 @@ func retryIfRequired(enter func() error) error {
 	return err
 }
 
-// EnterRequiredScope is RequireScopes for a process that must itself outlive the service that started it.
-func EnterRequiredScope(ctx context.Context) error {
-	if err := RequireScopes(); err != nil {
-		return err
-	}
+// EnterEmptyScope is EnterScope for a process that waits, and later wakes tasks. It leaves the scope of a
+// task that it has woken, and each further task gets a new one. After RequireScopes, it always enters a scope.
+func EnterEmptyScope(ctx context.Context) error {
 	scopeState.Lock()
 	defer scopeState.Unlock()
+	if !scopeState.entered {
+		h, err := detectHost()
+		if err != nil || !h.needsScope() {
+			return err
+		}
+	}
 	return retryIfRequired(func() error {
-		_, err := enterScope(ctx, cgroup.Weights{})
+		entered, err := enterScope(ctx, cgroup.Weights{})
+		scopeState.entered = scopeState.entered || entered
 		return err
 	})
 }

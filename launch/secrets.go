@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/config"
@@ -18,7 +17,7 @@ import (
 
 // secretsDir returns the value of Launch.SecretsDir for a new task.
 func secretsDir(t *task.Task) (string, error) {
-	if !slices.ContainsFunc(t.Processes, func(p task.Process) bool { return len(p.Secrets)+len(p.SecretFiles) > 0 }) {
+	if !t.HasSecrets() {
 		return "", nil
 	}
 	return filepath.Abs(HostSecretsDir())
@@ -26,7 +25,7 @@ func secretsDir(t *task.Task) (string, error) {
 
 // HostSecretsDir returns the directory from which new tasks read their secrets.
 func HostSecretsDir() string {
-	settings, _ := config.Load(config.TaskDefaultsFile) // the supervisor also ignores an invalid file
+	settings, _ := config.Load(config.TaskDefaultsFile) // an invalid file must not prevent a restart or an undo
 	return cmp.Or(os.Getenv("DEWAR_SECRETS"), settings.Value("secrets"), sandbox.DefaultSecretsDir)
 }
 

@@ -11,8 +11,9 @@ import (
 	"github.com/dewarhq/dewar/internal/config"
 )
 
-// SettingsProblems returns the errors in a settings file because of which the supervisors of new
-// tasks would ignore all of it. A file that this user may not read is meant for root, and has none.
+// SettingsProblems returns the errors in a settings file because of which a supervisor would ignore
+// all of it, including its notifications. A file that this user may not read is meant for root, and
+// has none.
 func (p Programs) SettingsProblems(ctx context.Context, path string) []string {
 	const timeout = 10 * time.Second
 	file, err := config.Load(path)

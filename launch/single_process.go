@@ -14,7 +14,6 @@ import (
 func SingleProcessTask(name string, command []string) task.Task {
 	p := task.DefaultProcess()
 	p.Name = name
-	p.Logger.Destination = task.ToBoth // a user who runs one command wants to see its output
 	if len(command) == 1 {
 		p.Cmdline = command[0]
 	} else {

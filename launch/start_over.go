@@ -40,9 +40,9 @@ func StartOver(dir task.Dir, l *task.Launch) error {
 
 // Restore is StartOver for a task whose replacement has failed; see machine.AfterUndo. It does not
 // check the ports, which the task may have shared with another program.
-func Restore(dir task.Dir, note string) error {
+func Restore(dir task.Dir, note, failedTask string) error {
 	return replaceJournal(dir, true, func(m *machine.Machine, now machine.Instant) ([]machine.Record, error) {
-		records, err := m.AfterUndo(now, note)
+		records, err := m.AfterUndo(now, note, failedTask)
 		if err != nil {
 			return nil, &CannotStartError{err}
 		}

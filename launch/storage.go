@@ -9,11 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/dewarhq/dewar/internal/acl"
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/privacy"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -50,9 +52,13 @@ func (v Volume) linkTarget() string { return filepath.Join("..", volumesDir, v.T
 type VolumeInUseError struct {
 	Volume Volume
 	ID     string // of the task
+	OneOff bool   // the task runs a command, which a stop could leave half done
 }
 
 func (e *VolumeInUseError) Error() string {
+	if e.OneOff {
+		return fmt.Sprintf(`storage %s of %s is in use by "dewar exec" (task %s); wait until that command has exited`, e.Volume.Name, task.Quote(e.Volume.Task), e.ID)
+	}
 	return fmt.Sprintf(`storage %s of %s is in use by task %s; run "dewar stop %[3]s" first`, e.Volume.Name, task.Quote(e.Volume.Task), e.ID)
 }
 
@@ -85,12 +91,19 @@ func ListVolumes(root string) ([]Volume, error) {
 }
 
 // ActiveTask returns the ID of the unfinished task that has the volume, or "".
-func (v Volume) ActiveTask() (string, error) { return v.activeTaskExcept("") }
+func (v Volume) ActiveTask() (string, error) {
+	err := v.checkUnusedExcept("")
+	if inUse, ok := errors.AsType[*VolumeInUseError](err); ok {
+		return inUse.ID, nil
+	}
+	return "", err
+}
 
-func (v Volume) activeTaskExcept(except string) (string, error) {
+// checkUnusedExcept returns a *VolumeInUseError if an unfinished task with another ID has the volume.
+func (v Volume) checkUnusedExcept(except string) error {
 	dirs, err := v.taskDirs()
 	if err != nil {
-		return "", err
+		return err
 	}
 	for _, dir := range dirs {
 		id := filepath.Base(string(dir))
@@ -99,13 +112,13 @@ func (v Volume) activeTaskExcept(except string) (string, error) {
 		}
 		view, err := taskdir.Read(dir)
 		if err == nil && !view.Finished() {
-			return id, nil
+			return &VolumeInUseError{Volume: v, ID: id, OneOff: view.Launch != nil && view.Launch.OneOff}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return "", fmt.Errorf("check whether task %s uses storage %s: %w", id, v.Name, err)
+			return fmt.Errorf("check whether task %s uses storage %s: %w", id, v.Name, err)
 		}
 	}
-	return "", nil
+	return nil
 }
 
 // CheckRemovable returns the error with which Remove would reject the volume.
@@ -118,14 +131,6 @@ func (v Volume) CheckRemovable() error {
 		return err
 	}
 	return mounts.CheckNone(v.Path())
-}
-
-func (v Volume) checkUnusedExcept(except string) error {
-	id, err := v.activeTaskExcept(except)
-	if id != "" {
-		return &VolumeInUseError{v, id}
-	}
-	return err
 }
 
 // Remove deletes the volume and its data. It returns a *VolumeInUseError if a task has it, and a
@@ -159,7 +164,7 @@ func (v Volume) Remove() error {
 	if err != nil {
 		return fmt.Errorf("remove storage %s of %s: %w", v.Name, task.Quote(v.Task), err)
 	}
-	_ = os.Remove(filepath.Dir(trash)) // fails if the task has other volumes
+	privacy.RemoveParent(filepath.Dir(trash))
 	return nil
 }
 
@@ -197,31 +202,66 @@ func claimVolumes(root string, dir task.Dir, l *task.Launch, handover Handover) 
 	if err != nil {
 		return nil, err
 	}
-	if err := protectVolumes(filepath.Join(root, volumesDir, l.Task.Name), l); err != nil {
+	if err := protectVolumes(filepath.Join(root, volumesDir, l.VolumeOwner()), l); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	for _, s := range l.Task.Storage {
-		if err := (Volume{root, l.Task.Name, s.Name}).claim(dir, l.ID, handover); err != nil {
+		if err := (Volume{root, l.VolumeOwner(), s.Name}).claim(dir, l.ID, handover); err != nil {
 			return nil, errors.Join(err, lock.Close())
 		}
 	}
 	return func() { lock.Close() }, nil
 }
 
-// protectVolumes closes a new parent of volumes to the host's other users, until a task specifies one.
-// The images of root's tasks write under their own IDs, which may be those of unrelated accounts.
+// protectVolumes creates the parent of a task's volumes. The supervisor decides who may enter it, but a
+// new one is closed at once, because a process that has opened a volume would keep access to it.
+//
+// A task that names no user creates it with imageMode if it has images, which write under their own IDs.
+// That also keeps them from a later task whose only user is root. A task that names a user needs the
+// wider mode if it cannot be admitted by an ACL.
 func protectVolumes(parent string, l *task.Launch) error {
-	const closedMode = 0o710 // an administrator's 0700 is never widened
+	const imageMode = 0o710 // an administrator's 0700 is never widened
 	hasUser := l.User != "root" ||
 		slices.ContainsFunc(l.Task.Processes, func(p task.Process) bool { return p.User != "" }) ||
 		slices.ContainsFunc(l.Task.Storage, func(s task.Storage) bool { return s.User != "" })
-	if !hasUser && len(l.Images) > 0 {
-		return makeDir(parent, closedMode)
+	info, err := os.Stat(parent)
+	if err == nil {
+		isAdmitted := l.Private && acl.Supported(parent)
+		if hasUser && !isAdmitted && info.Mode().Perm() == imageMode && !hasACL(parent) {
+			return os.Chmod(parent, traversableMode)
+		}
+		return nil
 	}
-	if info, err := os.Stat(parent); hasUser && err == nil && info.Mode().Perm() == closedMode {
-		return os.Chmod(parent, traversableMode)
+	mode := fs.FileMode(traversableMode)
+	if !hasUser && len(l.Images) > 0 {
+		mode = imageMode
+	}
+	if err := makeDir(parent, mode); err != nil {
+		return fmt.Errorf("create the directory for storage: %w", err)
+	}
+	if audience := sandbox.FindAudience(l, sandbox.LookupUser); audience.ClosesVolumes {
+		p := privacy.Parent{Dir: parent}
+		for _, s := range l.Task.Storage {
+			p.Volumes = append(p.Volumes, s.Name)
+		}
+		_ = p.Close(audience.UIDs) // the supervisor repeats this, and handles errors
 	}
 	return nil
+}
+
+// hasACL reports whether the group's bits in the mode of a file are the mask of an ACL.
+func hasACL(path string) bool {
+	list, _ := acl.Get(path)
+	return list.Find(acl.Mask) != nil
+}
+
+// CheckACLs returns an error if the task root lacks the ACLs that a task requires.
+func CheckACLs(root string, l *task.Launch) error {
+	paths := []string{root}
+	if len(l.Task.Storage) > 0 {
+		paths = append(paths, filepath.Join(root, volumesDir, l.VolumeOwner()))
+	}
+	return sandbox.CheckACLs(l, paths...)
 }
 
 func (v Volume) claim(dir task.Dir, id string, handover Handover) error {

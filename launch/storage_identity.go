@@ -33,7 +33,7 @@ func (v Volume) taskDirs() (dirs []task.Dir, err error) {
 // inheritIdentities records in dir the identities that the volumes of l had at their last use.
 func inheritIdentities(root string, dir task.Dir, l *task.Launch, handover Handover) error {
 	for _, s := range l.Task.Storage {
-		identity, err := Volume{root, l.Task.Name, s.Name}.lastIdentity(handover)
+		identity, err := Volume{root, l.VolumeOwner(), s.Name}.lastIdentity(handover)
 		if err != nil {
 			return err
 		}

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/inotify"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
@@ -19,18 +21,31 @@ import (
 
 // Start starts a task's shim, which starts the supervisor, which in turn starts or recovers the
 // task. If two shims start concurrently, only one takes the task. Start returns the errors of
-// CheckOwner if the caller may not start the task. Both programs get the caller's DetachedEnv.
-func Start(dir task.Dir, p Programs) error { return start(dir, p, DetachedEnv(os.Environ())) }
-
-// StartInForeground is Start for a task that is meant to end with its caller. Both programs get the
-// whole environment.
-func StartInForeground(dir task.Dir, p Programs) error { return start(dir, p, os.Environ()) }
-
-func start(dir task.Dir, p Programs, env []string) error {
+// CheckOwner if the caller may not start the task. Both programs get the caller's DetachedEnv and,
+// with task.Launch.Private, a new session keyring, because the caller's is revoked at its logout.
+func Start(dir task.Dir, p Programs) error {
 	if err := CheckOwner(dir); err != nil {
 		return err
 	}
-	return client.StartShimWithEnv(dir, p.Shim, p.Supervisor, env)
+	l, _ := taskdir.ReadLaunch(dir) // the supervisor reports an unusable file
+	started := make(chan error)
+	go func() {
+		runtime.LockOSThread() // never unlocked, so no other goroutine gets the keyring
+		if l.Private {
+			proc.JoinNewKeyring()
+		}
+		started <- client.StartShimWithEnv(dir, p.Shim, p.Supervisor, DetachedEnv(os.Environ()))
+	}()
+	return <-started
+}
+
+// StartInForeground is Start for a task that is meant to end with its caller. Both programs get the
+// whole environment, and the caller's session keyring.
+func StartInForeground(dir task.Dir, p Programs) error {
+	if err := CheckOwner(dir); err != nil {
+		return err
+	}
+	return client.StartShim(dir, p.Shim, p.Supervisor)
 }
 
 // Wake starts a task's shim unless a shim or supervisor is running; a supervisor without a shim

@@ -34,8 +34,8 @@ find . | sort >/run/foreign
 short=$(printf %024d 0) long=$(printf %064d 0)
 create tasks/web/task.json tasks/web/lock tasks/web/sandbox/nas/a tasks/web+abcdef/lock tasks/.lock-0 tasks/.lock-0-web tasks/.undo-web-1 \
 	images/names images/images/$long.json images/layers/$short/bin/sh images/layers/$short.whole.part/a \
-	images/owned/$short/$short/a images/artifacts/@0/$long \
-	scheduler/node scheduler/log.db scheduler/vote.db scheduler/snapshots/2-9-1700000000000/state.bin
+	images/owned/$short/$short/a images/artifacts/@0/$long images/artifacts/@0/$long-0123456789abcdef \
+	scheduler/node scheduler/admin-token scheduler/log.db scheduler/vote.db scheduler/snapshots/2-9-1700000000000/state.bin
 ln -s nowhere ranges/1879048192
 mount --bind tasks/photos tasks/web/sandbox/nas
 mount --bind tasks/photos images/layers/$short/bin

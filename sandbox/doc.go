@@ -5,7 +5,7 @@
 // Its outputs are directories on disk and values (a User, an environment, an argv) for the
 // shim's spec file.
 //
-//	<task dir>/            owned by the supervisor
+//	<task dir>/            owned by the supervisor; closed to all but the task's Audience
 //	  sandbox/             owned by the user, 0700; HOME and the default working directory
 //	    .tmp/              owned by the user; TMPDIR, often through a link (LinkTmpDir)
 //	    .logs/<p>/<n>/     created by the shim for each run, removed by Prune

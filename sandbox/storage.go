@@ -27,11 +27,13 @@ func AttachStorage(dir task.Dir, l *task.Launch) error {
 	if len(l.Task.Storage) == 0 {
 		return nil
 	}
-	if err := chooseMappedUser(dir, l); err != nil {
-		return err
-	}
-	if err := ChownStorage(dir, l); err != nil {
-		return err
+	if l.VolumesOf == "" { // otherwise the task that has the volumes decides
+		if err := chooseMappedUser(dir, l); err != nil {
+			return err
+		}
+		if err := ChownStorage(dir, l); err != nil {
+			return err
+		}
 	}
 	root, err := os.OpenRoot(string(dir))
 	if err != nil {

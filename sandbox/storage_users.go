@@ -100,7 +100,7 @@ func chooseMappedUser(dir task.Dir, l *task.Launch) error {
 			chosen = next
 		}
 	}
-	if chosen.Mapped != MappedUser(l) { // otherwise an older supervisor can continue the task
+	if chosen.Mapped != MappedUser(l) {
 		l.MappedUser = chosen.Mapped
 	}
 	chosen.write(dir, l, 0)

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/coordinator"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // queryCoordinators queries the coordinators of jobs in the background, and passes the results
 // to the leader.
-func (ll *leaderLoop) queryCoordinators(questions []core.CoordinatorRequest) {
+func (ll *leaderLoop) queryCoordinators(questions []leader.CoordinatorRequest) {
 	for _, q := range questions {
 		ll.workers.Go(func() {
 			reason := ""
@@ -25,18 +26,18 @@ func (ll *leaderLoop) queryCoordinators(questions []core.CoordinatorRequest) {
 			} else if !allowed {
 				reason = "permission denied"
 			}
-			ll.withLeader(func(l *core.Leader, _ *core.State) { l.HandleCoordinatorResponse(time.Now(), q, reason) })
+			ll.withLeader(func(l *leader.Leader, _ *fsm.State) { l.HandleCoordinatorResponse(time.Now(), q, reason) })
 			ll.wake()
 		})
 	}
 }
 
 // queryCoordinator reports whether the coordinator of q's job allows the task to stop.
-func (ll *leaderLoop) queryCoordinator(ctx context.Context, q core.CoordinatorRequest) (bool, error) {
+func (ll *leaderLoop) queryCoordinator(ctx context.Context, q leader.CoordinatorRequest) (bool, error) {
 	request := coordinator.Request{Job: &q.Config.Job, Instance: q.Task.Instance, TaskID: q.Task.ID, Deadline: q.Deadline, Transport: ll.CoordinatorTransport}
 	if q.Config.Job.IsAurora() && ll.AuroraTask != nil {
 		config := q.Config
-		ll.Store.View(func(s *core.State) {
+		ll.Store.View(func(s *fsm.State) {
 			if job := s.Jobs[q.Task.Job]; job != nil && job.Configs[q.Task.Revision] != nil {
 				config = job.Configs[q.Task.Revision]
 			}

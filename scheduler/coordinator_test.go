@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -61,9 +62,9 @@ func TestCoordinator(t *testing.T) {
 		{"host not in allowlist", "", "other:1", respondWith(`{"drain": true}`), false, "is not listed in the --coordinators"},
 	} {
 		requests, respond = 0, c.respond
-		q := core.CoordinatorRequest{
-			Task:     &core.Task{ID: "t1", Job: "www/prod/web", Instance: 3},
-			Config:   &core.Config{Job: task.Job{Role: "www", Environment: "prod", Name: "web", Cluster: "eu", SLA: &task.SLAPolicy{Coordinator: server.URL + "/may-go?x=1", StatusKey: c.key}}},
+		q := leader.CoordinatorRequest{
+			Task:     &fsm.Task{ID: "t1", Job: "www/prod/web", Instance: 3},
+			Config:   &fsm.Config{Job: task.Job{Role: "www", Environment: "prod", Name: "web", Cluster: "eu", SLA: &task.SLAPolicy{Coordinator: server.URL + "/may-go?x=1", StatusKey: c.key}}},
 			Deadline: time.Now().Add(time.Hour),
 		}
 		loop := leaderLoop{Scheduler: &Scheduler{Config: Config{Coordinators: []string{c.allowed}}}}

@@ -1,8 +1,8 @@
 // Package scheduler is the loop that keeps jobs running. While this node is the leader,
-// the loop writes what Mesos reports into the log, asks package core what to do, and
+// the loop writes what Mesos reports into the log, asks package leader what to do, and
 // makes the calls to Mesos.
 //
-//	                 ┌──────────── core.Leader.Decide ◀──────────┐
+//	                 ┌─────────── leader.Leader.Decide ◀──────────┐
 //	                 ▼                                            │ offers
 //	store ◀─ events ─ one turn ─ calls ─▶ master.Conn ─ Events ───┤
 //	  │                                                           │ reports
@@ -22,6 +22,6 @@
 // session begins with a reconciliation of all tasks, which recovers from any lost
 // message. A leader that stays cut off from the master hands over to a node that reaches it.
 //
-// Out of scope: the decisions (core), the storage of the log (store), the Mesos
-// protocol (master), and what operators read about events (eventlog).
+// Out of scope: the state (fsm), the decisions (leader), the storage of the log (store), the
+// Mesos protocol (master), and what operators read about events (eventlog).
 package scheduler

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -24,7 +25,7 @@ func (s *Scheduler) endSession(err error) {
 // staleness reports which tasks may have changed without the state showing it.
 func (s *Scheduler) staleness() store.Staleness {
 	out := store.Staleness{Since: time.Now(), Reason: "the scheduler is changing its leader"}
-	s.withLeader(func(l *core.Leader, _ *core.State) {
+	s.withLeader(func(l *leader.Leader, _ *fsm.State) {
 		out = store.Staleness{Since: s.outageStart}
 		switch err := s.sessionError; {
 		case errors.Is(err, store.ErrFull):
@@ -32,7 +33,7 @@ func (s *Scheduler) staleness() store.Staleness {
 		case err != nil:
 			out.Reason = "the scheduler is not connected to the Mesos master: " + err.Error()
 		default:
-			out.Unconfirmed = map[core.Key][]int{}
+			out.Unconfirmed = map[fsm.Key][]int{}
 			for _, t := range slices.Concat(l.UnconfirmedTasks(), s.confirming) {
 				out.Unconfirmed[t.Job] = append(out.Unconfirmed[t.Job], t.Instance)
 			}

@@ -64,10 +64,11 @@ func (s *shim) accept() {
 	fd, _, err := syscall.Accept4(s.listener, syscall.SOCK_CLOEXEC|syscall.SOCK_NONBLOCK)
 	if err != nil {
 		if err != syscall.EAGAIN && err != syscall.EINTR && err != syscall.ECONNABORTED {
-			logs.PrintError("accept a connection: " + err.Error())
+			s.pauseAccepting(err)
 		}
 		return
 	}
+	s.acceptFailing = false
 	cred, err := syscall.GetsockoptUcred(fd, syscall.SOL_SOCKET, syscall.SO_PEERCRED)
 	if err != nil || int(cred.Uid) != s.uid {
 		logs.PrintError("rejected a connection from another user")
@@ -84,6 +85,26 @@ func (s *shim) accept() {
 	s.sendGreeting()
 	if s.shutdown.requested { // the event may have reached only a previous supervisor
 		s.notifySupervisor(protocol.EventShutdown, nil)
+	}
+}
+
+// pauseAccepting stops watching the listener for a moment after an error such as EMFILE. The
+// connection stays in the backlog, so the loop would otherwise spin.
+func (s *shim) pauseAccepting(err error) {
+	const retryDelay = second / 10
+	if !s.acceptFailing {
+		logs.PrintError("accept a connection: " + err.Error())
+	}
+	s.acceptFailing = true
+	s.resumeAcceptAt = proc.BootTime() + retryDelay
+	s.modifyWatch(s.listener, 0)
+}
+
+// resumeAccepting ends a pause that has expired.
+func (s *shim) resumeAccepting(now int64) {
+	if now >= s.resumeAcceptAt {
+		s.resumeAcceptAt = never
+		s.modifyWatch(s.listener, unix.EPOLLIN)
 	}
 }
 

@@ -12,7 +12,7 @@
 // The shim has no policy. It knows nothing about task files, the journal, process order or
 // retries, and never starts a run on its own. It signals processes on its own in only two
 // cases: to stop the remainder of a session, and to stop the task when no supervisor can
-// (shutdown.go, removed.go and read_only.go). The shim must not die, so it is one non-blocking
+// (shutdown.go, removed.go and failed_disk.go). The shim must not die, so it is one non-blocking
 // loop on one thread, with one epoll set and one deadline (loop.go).
 //
 // # Environment

@@ -30,7 +30,7 @@ func TestMemoryLevelsOff(t *testing.T) {
 		setUp func(*testing.T) (f *fixture, fail func())
 	}{
 		{"full disk", printToFullDisk},
-		{"deleted log directory", printToDeletedDirectory},
+		{"blocked log directory", printToBlockedDirectory},
 		{"closed console", printToClosedConsole},
 		{"missing spec", startWithoutSpec},
 		{"missing command", startMissingCommand},
@@ -66,12 +66,18 @@ func printToFullDisk(t *testing.T) (*fixture, func()) {
 	return f, printLines
 }
 
-func printToDeletedDirectory(t *testing.T) (*fixture, func()) {
+func printToBlockedDirectory(t *testing.T) (*fixture, func()) {
 	f := start(t, withBinary(t))
-	printLines := f.startLosingOutput(func(s *protocol.Spec) { s.Trimmed = true })
-	if err := os.RemoveAll(f.dir.Sandbox() + "/.logs"); err != nil {
+	printLines := f.startLosingOutput(withDest("file"))
+	logs := f.dir.Sandbox() + "/.logs"
+	if err := os.RemoveAll(logs); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(logs, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	printLines()
+	waitFor(t, "the shim to read the pipes again", func() bool { return f.status(run("p0", 0)).Dropped > 0 })
 	return f, printLines
 }
 
@@ -114,7 +120,7 @@ func (f *fixture) startLosingOutput(change func(*protocol.Spec)) (printLines fun
 	}
 }
 
-// checkLostOutput kills a run, because only its final status counts the dropped bytes.
+// checkLostOutput kills a run, and checks that it has dropped output.
 func (f *fixture) checkLostOutput(id task.RunID) {
 	if err := f.conn.Do(client.Kill(id)); err != nil {
 		f.t.Fatal(err)

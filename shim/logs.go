@@ -5,7 +5,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/logs"
+	"github.com/dewarhq/dewar/shim/protocol"
 )
 
 // openLogs creates the pipes and log files of a run, and watches the pipes.
@@ -58,15 +60,34 @@ func (s *shim) forwardLog(r *run, st *logs.Stream) {
 	if st.ReadEnd < 0 {
 		return
 	}
-	eof := s.logs.Forward(&r.output, st)
-	if !eof {
+	state := s.logs.Forward(&r.output, st)
+	if r.status.State == protocol.Running && r.status.Dropped == 0 && r.output.Dropped() > 0 {
+		s.writeStatus(r, false) // readers must learn of the loss although the log cannot be written
+	}
+	switch state {
+	case logs.Paused:
+		s.modifyWatch(st.ReadEnd, 0) // epoll still reports that the last writer has closed the pipe
+		s.resumeLogsAt = proc.BootTime() + logs.RestoreDelay
+	case logs.AtEOF:
+		s.closeWatched(&st.ReadEnd)
+		if st == &r.output.Streams[0] {
+			s.expectExit(r)
+		}
+		s.closeFinishedLogs(r)
+	}
+}
+
+// resumeLogs watches the pipes of paused streams again, once that is due.
+func (s *shim) resumeLogs(now int64) {
+	if now < s.resumeLogsAt {
 		return
 	}
-	s.closeWatched(&st.ReadEnd)
-	if st == &r.output.Streams[0] {
-		s.expectExit(r)
+	s.resumeLogsAt = never
+	for fd, w := range s.watches {
+		if w.kind == watchStdout || w.kind == watchStderr {
+			s.modifyWatch(fd, unix.EPOLLIN)
+		}
 	}
-	s.closeFinishedLogs(r)
 }
 
 // drainLogs forwards the current content of a run's pipes. It does not wait for processes that

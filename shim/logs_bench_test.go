@@ -65,7 +65,7 @@ func median(all []float64) float64 {
 }
 
 // cpuTime returns the CPU time of all threads of a process.
-func cpuTime(b *testing.B, pid int) time.Duration {
+func cpuTime(b testing.TB, pid int) time.Duration {
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
 	if err != nil {
 		b.Fatal(err)

@@ -107,7 +107,8 @@ func TestRotationOnRequest(t *testing.T) {
 	}
 }
 
-// A log that the supervisor trims returns to its name, and keeps an edited copy. Others stay as they are.
+// A log that the supervisor trims returns to its name, and keeps an edited copy. Another may be moved
+// if it leaves a link.
 func TestDisplacedLog(t *testing.T) {
 	f := start(t)
 	commands := []string{"sed -i s/before/edited/ stdout", "rm stdout", "mv stdout old", "mv stdout stdout.1; touch stdout"}
@@ -133,6 +134,49 @@ func TestDisplacedLog(t *testing.T) {
 		if got := f.log(id, "stdout"); !strings.HasPrefix(got, "before\n") {
 			t.Errorf("the log of %s starts with %.20q", id, got)
 		}
+	}
+}
+
+// No output is lost after a deletion, and a program that prints while it deletes the logs succeeds.
+func TestDeletedLog(t *testing.T) {
+	for name, command := range map[string]string{
+		"file":      "rm .logs/p/0/stdout; echo one",
+		"directory": "rm -r .logs; echo one",
+		"verbose":   "rm .logs/p/0/*; echo one; rmdir .logs/p/0",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := start(t)
+			const script = `set -e; echo before; until test -s .logs/p/0/stdout; do sleep 0.01; done; %s
+				echo two >&2; until test -e done; do sleep 0.01; done; rm .logs/p/0/stderr; echo last >&2`
+			id := f.spawn("p", fmt.Sprintf(script, command))
+			for stream, want := range map[string]string{"stdout": "one\n", "stderr": "two\n"} {
+				waitFor(t, "the new "+stream, func() bool {
+					got, _ := os.ReadFile(filepath.Join(f.dir.Logs(id), stream))
+					return string(got) == want
+				})
+			}
+			if err := os.WriteFile(f.dir.Sandbox()+"/done", nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if s := f.waitEnded(id); s.Exit != 0 || s.Dropped != 0 || f.log(id, "stderr") != "last\n" {
+				t.Errorf("status %+v, stderr %q", s, f.log(id, "stderr"))
+			}
+		})
+	}
+}
+
+// A daemon may outlive the run that has started it. Nothing would remove its logs a second time.
+func TestPrunedLogIsNotRestored(t *testing.T) {
+	f := start(t)
+	id := f.spawn("p", "until test -e go; do sleep 0.01; done; head -c 200000 /dev/zero; touch printed; sleep 1000")
+	f.waitEvent(protocol.EventStarted, id)
+	if err := errors.Join(os.RemoveAll(f.dir.Logs(id)), os.RemoveAll(f.dir.Run(id)), os.WriteFile(f.dir.Sandbox()+"/go", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	waitFor(t, "the output to be read", func() bool { return exists(f.dir.Sandbox() + "/printed") })
+	if exists(f.dir.Logs(id)) {
+		t.Error("the log directory exists again")
 	}
 }
 
@@ -223,7 +267,7 @@ func TestConsoleNeverBlocks(t *testing.T) {
 			f := start(t, withStdout(out))
 			out.Close()
 			id := f.spawn("p", "head -c 3000000 /dev/zero", withDest("console"))
-			if s := f.waitEnded(id); s.Exit != 0 || s.Dropped < 1_000_000 {
+			if s := f.waitEnded(id); s.Exit != 0 || s.ConsoleDropped < 1_000_000 || s.LogDropped() != 0 {
 				t.Errorf("status %+v", s)
 			}
 		})

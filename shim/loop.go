@@ -44,13 +44,16 @@ type shim struct {
 	stillLogging   []*run          // forgotten runs whose pipes still have a writer
 	zombies        int             // number of main processes deliberately left unreaped
 	unsentPipes    []*run          // runs whose pipes have not been sent to the supervisor yet
-	downServers    map[string]bool // directories of the servers whose last run has exited; see read_only.go
+	downServers    map[string]bool // directories of the servers whose last run has exited; see failed_disk.go
 	pidfds         map[int]int     // by pid, for processes that are not the shim's children
 	recheck        bool            // an orphan or a run has exited: reevaluate sweeping, lingering and clearing
 	reapDue        bool            // a child has exited
 	clearing       bool
-	removed        bool // the task's directory was deleted
-	needsTrim      bool // there have been events since the last TrimText
+	removed        bool  // the task's directory was deleted
+	needsTrim      bool  // there have been events since the last TrimText
+	resumeLogsAt   int64 // boot time at which paused streams continue; never if there are none
+	resumeAcceptAt int64 // boot time at which the listener is watched again; never if it is watched
+	acceptFailing  bool  // the last accept has failed
 
 	tree       proc.Tree
 	children   []int          // pids of the shim's children, set by listChildren
@@ -245,7 +248,7 @@ const never = int64(1<<63 - 1)
 
 // timeout returns the epoll timeout in milliseconds, or -1 if there is no deadline.
 func (s *shim) timeout(now int64) int {
-	next := min(s.supervisor.deadline(), s.shutdownDeadline())
+	next := min(s.supervisor.deadline(), s.shutdownDeadline(), s.resumeLogsAt, s.resumeAcceptAt)
 	for _, r := range s.sweeping {
 		next = min(next, r.killAt, r.pollAt)
 	}
@@ -265,6 +268,8 @@ func (s *shim) runTimers(now int64) {
 			i++
 		}
 	}
+	s.resumeLogs(now)
+	s.resumeAccepting(now)
 	s.expireSupervisor(now)
 	s.expireShutdown(now)
 }

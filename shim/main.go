@@ -74,6 +74,8 @@ func newShim(dir string, supervisorArgs, env []string, contained bool) (*shim, i
 	}
 	s.conn.fd = -1
 	s.needsTrim = true
+	s.resumeLogsAt = never
+	s.resumeAcceptAt = never
 	s.supervisor = supervisorProcess{argv: supervisorArgs, env: env, startAt: proc.BootTime(), clearAt: never, continueAt: never}
 	if err := syscall.Chdir(dir); err != nil {
 		return nil, protocol.ExitMisuse, sys.NewPathError("enter task directory", dir, err)

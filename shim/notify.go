@@ -139,7 +139,8 @@ func (s *shim) bindNotify(r *run) error {
 		umask = 0o111
 	}
 	old := syscall.Umask(umask)
-	s.notify.address.Name = s.notify.path(r)
+	// A reused address keeps the end of a longer path, which would become part of this one.
+	s.notify.address = syscall.SockaddrUnix{Name: s.notify.path(r)}
 	err = syscall.Bind(fd, &s.notify.address)
 	syscall.Umask(old)
 	if err != nil {

@@ -65,6 +65,20 @@ func TestNotifyDirRemoved(t *testing.T) {
 	}
 }
 
+// TestNotifyAfterSharedSocket checks that a run gets its socket after one with a longer path, as a process
+// of the host does after one with an image.
+func TestNotifyAfterSharedSocket(t *testing.T) {
+	f := start(t)
+	notify := f.withNotifier()
+	f.waitEnded(f.spawn("image", "true", func(s *protocol.Spec) {
+		notify(s)
+		s.NotifyShared = true
+	}))
+	if s := f.waitEnded(f.spawn("host", "./notify READY=1", notify)); !s.Ready || s.Exit != 0 {
+		t.Errorf("got %+v, want ready and exit status 0", s)
+	}
+}
+
 // blockNotifyDirs puts files where the shim would create its notify directories.
 func blockNotifyDirs(t *testing.T, dir string) {
 	t.Helper()

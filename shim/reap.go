@@ -150,7 +150,7 @@ func (s *shim) reapZombie(pid int) {
 // finishRun finalizes a run whose session is empty. It writes the final status, reaps the main
 // process, and notifies the supervisor, in that order. If the status cannot be written, the
 // zombie is kept, with its exit status, for a retry. The exit goes unrecorded only if the run
-// directory has been removed, or the shim is stopping the task on a read-only disk, which could not
+// directory has been removed, or the shim is stopping the task on a failed disk, which could not
 // be unmounted for its repair if the shim stayed.
 func (s *shim) finishRun(r *run) {
 	s.drainLogs(r)
@@ -162,16 +162,16 @@ func (s *shim) finishRun(r *run) {
 	if err != nil && !r.statusFailed {
 		logs.PrintError(err.Error())
 	}
-	readOnly := errors.Is(err, syscall.EROFS)
-	if readOnly && s.supervisor.pid != 0 {
+	diskFailed := s.isDiskFailure(err)
+	if diskFailed && s.supervisor.pid != 0 {
 		// A supervisor exits at its first failed write, but one without checks may never write.
 		// While it lives, readers trust the journal, in which this run would go on forever.
 		sendSignal(s.supervisor.pid, syscall.SIGKILL)
 	}
-	if readOnly {
+	if diskFailed {
 		s.stopIfDead()
 	}
-	unrecordable := errors.Is(err, syscall.ENOENT) || (readOnly && s.shutdown.phase != phaseNone)
+	unrecordable := errors.Is(err, syscall.ENOENT) || (diskFailed && s.shutdown.phase != phaseNone)
 	r.statusFailed = err != nil && !unrecordable
 	if r.statusFailed {
 		r.killAt, r.pollAt = proc.BootTime()+sessionGrace, never
@@ -212,7 +212,6 @@ func (s *shim) fillFinalStatus(r *run, left int) {
 	if st.Exit != 0 {
 		st.Tail = s.logs.StderrTail(&r.output)
 	}
-	st.Dropped = r.output.Dropped()
 }
 
 // describeEarlyExit returns the error message for a child that died before execve without

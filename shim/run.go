@@ -89,6 +89,7 @@ func (s *shim) newRun(dir string) *run {
 	*r = run{stringBufs: r.stringBufs, handshakeFd: -1, notifyFd: -1, killAt: never, pollAt: never}
 	r.dir = copyString(&r.stringBufs[0], dir)
 	r.output = logs.NewOutput()
+	r.output.RunDir = r.dir
 	return r
 }
 

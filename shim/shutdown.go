@@ -1,7 +1,6 @@
 package shim
 
 import (
-	"errors"
 	"strconv"
 	"syscall"
 
@@ -57,7 +56,7 @@ func (s *shim) requestShutdown(sig syscall.Signal) {
 		if err != nil {
 			logs.PrintError(err.Error())
 		}
-		if errors.Is(err, syscall.EROFS) && s.shutdown.phase == phaseNone { // no supervisor could record the stop
+		if s.isDiskFailure(err) && s.shutdown.phase == phaseNone { // no supervisor could record the stop
 			s.stopAll(proc.BootTime(), defaultGrace)
 			return
 		}

@@ -56,6 +56,7 @@ func (s *shim) writeStatus(r *run, last bool) {
 }
 
 func (s *shim) replaceStatus(r *run, last bool) error {
+	r.output.FillStatus(&r.status)
 	b := r.status.Append(s.statusBuf[:0])
 	for len(b) < r.maxStatusLen { // overwrite the rest of a longer earlier version
 		b = append(b, 0)

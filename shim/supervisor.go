@@ -110,7 +110,7 @@ func (s *shim) startSupervisor(now int64) {
 func (s *shim) execSupervisor() error {
 	p := &s.supervisor
 	log, err := openSupervisorLog()
-	if errors.Is(err, syscall.EROFS) { // the last exit may have preceded the disk's failure
+	if s.isDiskFailure(err) { // the last exit may have preceded the disk's failure
 		s.stopIfDead()
 	}
 	if err != nil { // a full disk must not prevent the supervisor from starting

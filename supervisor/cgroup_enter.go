@@ -23,6 +23,7 @@ func (cg *taskCgroups) prepareRun(spec *protocol.Spec, id task.RunID) error {
 	}
 	leaf := cg.tree.Process(id.Process)
 	spec.Group, spec.Joins = leaf.Entry()
+	spec.AllCPUs = cg.machine.Limits("").CPUSet != "" || cg.machine.Limits(id.Process).CPUSet != ""
 	spec.OOMBaseline = cg.baselineCounts(id.Process)
 	return nil
 }

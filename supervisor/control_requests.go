@@ -95,6 +95,7 @@ func (s *supervisor) applyTentatively(ctx context.Context, record machine.Record
 // killRecord converts a kill request to its journal record.
 func killRecord(r control.Kill, by string, defaultGrace task.Duration) (machine.KillRequested, error) {
 	k := machine.KillRequested{Grace: defaultGrace, Lose: r.Lose, By: machine.SanitizeLine(by), Reason: machine.SanitizeLine(r.Reason), Shutdown: r.Shutdown}
+	k.Cause = machine.SanitizeCause(r.Cause)
 	if r.Grace != nil {
 		k.Grace = *r.Grace
 	}

@@ -85,7 +85,7 @@ func (cg *taskCgroups) checkTaskNice() error {
 	switch {
 	case nice <= 0 && !allNegative:
 		return nil
-	case cg.launch.GroupsWhy == cgroup.MesosLeafReason:
+	case cg.launch.isInMesosLeaf():
 		return errors.New("the task's share is set by its Mesos container")
 	case !cg.hasCPUWeights(): // see niceAutogroup
 		return nil

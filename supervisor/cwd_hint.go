@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/shipped"
+	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -24,8 +25,7 @@ func (l *launchedTask) addCommandHint(ended *machine.Ended) {
 // addShellHint adds a hint to the exit record of a cmdline whose image or rootfs has no shell.
 // dewar-container tries /bin/sh only if there is no bash.
 func (l *launchedTask) addShellHint(ended *machine.Ended) {
-	const noShell = `execute "/bin/sh": no such file or directory`
-	if l.processes[ended.Process].Cmdline != "" && strings.HasSuffix(strings.ToLower(ended.Reason), noShell) {
+	if l.processes[ended.Process].Cmdline != "" && protocol.IsNoShellError(ended.Reason) {
 		ended.Reason += "; cmdline requires a shell: specify the command as argv"
 	}
 }
@@ -77,7 +77,7 @@ func (l *launchedTask) locateCommand(name string) (place, fix string) {
 func (l *launchedTask) addPathHint(ended *machine.Ended) {
 	p := l.processes[ended.Process]
 	name := missingCommand(p, ended)
-	notFound := isNotInPath(lastLine(ended.Tail)) || strings.HasSuffix(ended.Reason, name+`": no such file or directory`)
+	notFound := isNotInPath(lastLine(ended.Tail)) || protocol.IsNotFoundError(ended.Reason, name)
 	runsOnUsersHost := l.SourceDir != "" && l.Task.ImageOf(*p) == ""
 	searchedPath := name != "" && !strings.Contains(name, "/")
 	if !runsOnUsersHost || !searchedPath || !notFound {

@@ -34,7 +34,7 @@ func (s *supervisor) advanceDeployment() {
 	if !d.unconfirmed || !s.attached {
 		return
 	}
-	if s.machine.Result == machine.Success { // nothing will run that needs the files
+	if s.machine.Result == machine.Success && !s.machine.ResultDependsOnFinals() { // nothing will run that needs the files
 		s.confirmDeployment()
 		return
 	}

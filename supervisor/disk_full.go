@@ -3,8 +3,6 @@ package supervisor
 import (
 	"errors"
 	"os"
-	"strings"
-	"syscall"
 
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/shim/protocol"
@@ -14,7 +12,7 @@ import (
 // handleRejected handles a spawn that the shim rejected. It returns an error if the run can
 // never be started.
 func (s *runStarter) handleRejected(id task.RunID, message string) error {
-	if isNoSpaceMessage(message) {
+	if protocol.IsNoSpaceError(message) {
 		return s.handleNoSpace(id, message)
 	}
 	return errors.New(message)
@@ -73,12 +71,4 @@ func (s *runStarter) hasSpace() (bool, error) {
 	}
 	// A full ext4 still reports free blocks, and a recycled journal may need no new ones.
 	return !disk.ProbeFull(string(s.config.Dir)), nil
-}
-
-// isNoSpaceMessage is like disk.IsFull for an error message from the shim.
-func isNoSpaceMessage(message string) bool {
-	if protocol.IsCgroupError(message) {
-		return false // for example an empty cpuset; waiting does not help
-	}
-	return strings.HasSuffix(message, syscall.ENOSPC.Error()) || strings.HasSuffix(message, syscall.EDQUOT.Error())
 }

@@ -48,6 +48,9 @@ func (l *launchedTask) isolate(spec *protocol.Spec, id task.RunID, program strin
 		NoNewPrivs: spec.NoNewPrivs,
 		Isolation:  *iso,
 	}
+	if p := l.processes[id.Process]; l.Task.Has(task.SignalLeftovers) && l.Task.RunsImageDirectly(*p) {
+		setup.LeftoverSignal = p.StopSignal.Number()
+	}
 	if l.tmpLock != nil {
 		setup.ShortTmpDir = l.shortTmpPath
 	}

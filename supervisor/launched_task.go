@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -120,4 +121,9 @@ func (l *launchedTask) check(id machine.CheckID) *task.Check {
 // kills the victim's run, and the supervisor the other runs; on v1 the supervisor kills all.
 func (l *launchedTask) oomKillsTask() bool {
 	return l.Task.OOM == task.OOMGroup || l.Task.OOM == task.OOMTask
+}
+
+// isInMesosLeaf reports whether the task has no cgroups of its own because its Mesos container allows none.
+func (l *launchedTask) isInMesosLeaf() bool {
+	return health.WhyNoCgroups(&l.Launch) == task.NoCgroupsInMesosLeaf
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/healthcheck/notify"
 	"github.com/dewarhq/dewar/healthcheck/socket"
-	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/shim/client"
@@ -62,7 +61,15 @@ func (f *proberFactory) forCheck(id task.RunID, c *task.Check) (healthcheck.Prob
 	}
 	place := f.socketPlace(id)
 	place.SecretsToMask = f.secretsToMask(id)
+	place.FollowRedirects = f.launch.Task.Has(task.FollowRedirects)
 	return socket.New(c, place)
+}
+
+// forHookRequest returns a prober that sends the request of a hook, and follows no redirect.
+func (f *proberFactory) forHookRequest(id task.RunID, call *task.HTTPCheck) (healthcheck.Prober, error) {
+	place := f.socketPlace(id)
+	place.SecretsToMask = f.secretsToMask(id)
+	return socket.New(&task.Check{HTTP: call}, place)
 }
 
 // forCommand returns a prober that runs a check's command. If the supervisor cannot run it, the
@@ -81,8 +88,8 @@ func (f *proberFactory) forCommand(id task.RunID, c *task.Check) healthcheck.Pro
 	})
 }
 
-// secretsToMask returns a function that reads the secrets which a check of a run must not quote, or nil if
-// there are none. Any process may respond to a check of the task, so that masks the secrets of all.
+// secretsToMask returns a function that gets from the shim the secrets which a check of a run must not quote, or
+// nil if there are none. Any process may respond to a check of the task, so that masks the secrets of all.
 func (f *proberFactory) secretsToMask(id task.RunID) func() [][]byte {
 	var names []string
 	for i := range f.launch.Task.Processes {
@@ -100,7 +107,8 @@ func (f *proberFactory) secretsToMask(id task.RunID) func() [][]byte {
 	return func() (values [][]byte) {
 		for _, name := range names {
 			if run, err := latestRun(dir, name); err == nil { // otherwise the process has not started
-				values = append(values, client.KnownSecrets(dir, shim, run)...)
+				kept, _ := client.ReadSecrets(dir, shim, run) // the shim drops them once the run's exit is recorded
+				values = append(values, kept...)
 			}
 		}
 		return values
@@ -117,7 +125,7 @@ func (f *proberFactory) syncLimits() {
 func (f *proberFactory) forPreStop(id task.RunID) (healthcheck.Prober, error) {
 	def := f.launch.processes[id.Process].PreStop
 	if def.HTTP != nil {
-		return f.forCheck(id, &task.Check{Name: text.RedactURL(def.HTTP.Endpoint), HTTP: def.HTTP})
+		return f.forHookRequest(id, def.HTTP)
 	}
 	place, err := f.commandPlace(id)
 	if err != nil {
@@ -134,7 +142,7 @@ func (f *proberFactory) forPreStop(id task.RunID) (healthcheck.Prober, error) {
 // forCall returns a prober that makes a lifecycle call.
 func (f *proberFactory) forCall(c machine.Call) (healthcheck.Prober, error) {
 	call := &task.HTTPCheck{Port: c.Port, Endpoint: c.Endpoint, Method: http.MethodPost}
-	return f.forCheck(task.RunID{}, &task.Check{Name: text.RedactURL(c.Endpoint), HTTP: call})
+	return f.forHookRequest(task.RunID{}, call)
 }
 
 // constantProber always returns the same result. It stands in for a check that cannot run.

@@ -21,6 +21,7 @@ type runStarter struct {
 	shim    *shimLink
 	cgroups *taskCgroups
 	disk    *diskLimit
+	privacy privacyGuard
 
 	refreshed map[task.RunID]bool // by run: whether the lookup of its user has finished
 	lookups   chan userLookup
@@ -35,6 +36,7 @@ const startRetryInterval = 5 * time.Second
 
 func newRunStarter(t taskContext, j *taskJournal, l *shimLink, g *taskCgroups, d *diskLimit) runStarter {
 	s := runStarter{taskContext: t, journal: j, shim: l, cgroups: g, disk: d, deferred: make(map[task.RunID]bool), retry: time.NewTimer(time.Hour)}
+	s.privacy = privacyGuard{taskContext: t}
 	s.refreshed = make(map[task.RunID]bool)
 	s.lookups = make(chan userLookup)
 	s.retry.Stop()
@@ -76,6 +78,9 @@ func (s *runStarter) start(id task.RunID) error {
 func (s *runStarter) writeSpec(id task.RunID) error {
 	spec, err := s.launch.spec(s.machine, id)
 	if err != nil {
+		return err
+	}
+	if err := s.privacy.apply(); err != nil {
 		return err
 	}
 	if err := s.launch.restoreTmpDir(); err != nil {

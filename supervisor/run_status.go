@@ -69,7 +69,9 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		ended := s.machine.ExitRecord(now(), e)
 		ended.Lingered = status.Lingered
 		if ended.State == machine.RunFailed && e.Error == "" {
-			ended.Tail, ended.StdoutTail = s.launch.failedOutput(id, s.shim.greeting().ShimPid).tails(run, status)
+			if output, ok := s.launch.failedOutput(id, s.shim.greeting().ShimPid); ok {
+				ended.Tail, ended.StdoutTail = output.tails(run, status)
+			}
 		}
 		if ended.State == machine.RunFailed {
 			s.launch.addCommandHint(&ended)
@@ -95,7 +97,7 @@ func (s *supervisor) exitFromStatus(id task.RunID, status protocol.Status) machi
 	case e.Lost != "":
 	case startErr != "" && len(status.Signals) > 0: // the signal probably prevented the start
 		e.Unspawned = true
-	case status.Error != "" && isNoSpaceMessage(status.Error):
+	case status.Error != "" && protocol.IsNoSpaceError(status.Error):
 		e.Lost = "cannot start because the disk is full: " + truncateMessage(status.Error)
 		s.starter.markDiskFull(errors.New(status.Error))
 	case startErr != "":

@@ -1,14 +1,15 @@
 package supervisor
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/journal"
@@ -33,7 +34,7 @@ func (s *supervisor) handleShutdown() error {
 	if !found { // the shim has had a signal, and no space for the file
 		kill.By = protocol.BySignal + "to the shim"
 	}
-	if strings.HasPrefix(kill.By, protocol.BySignal) {
+	if protocol.IsBySignal(kill.By) {
 		kill.Grace = s.launch.defaultGrace() // the shim does not know the task's
 		if previous := s.machine.State().Kill; previous != nil {
 			kill.Shutdown = previous.Shutdown // a host that is shutting down sends TERM to all remaining processes
@@ -117,6 +118,12 @@ func readShutdown(dir task.Dir) (k machine.KillRequested, found bool, err error)
 			k.By = machine.SanitizeLine(string(value))
 		case "reason":
 			k.Reason = machine.SanitizeLine(string(value))
+		case "cause":
+			var cause health.KillCause
+			if err := json.Unmarshal(value, &cause); err != nil {
+				return fmt.Errorf("invalid cause: %w", err)
+			}
+			k.Cause = machine.SanitizeCause(cause)
 		case "lose":
 			k.Lose = string(value) == "1"
 		case "shutdown":

@@ -3,6 +3,7 @@ package supervisor
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -66,6 +67,7 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 		User:        u.Name,
 		Umask:       int(l.Task.UmaskOf(*p)),
 		NoNewPrivs:  l.Task.NoNewPrivs,
+		NewKeyring:  l.needsNewKeyring(u),
 		LogDir:      id.LogDir(),
 		Dest:        protocol.LogDest(p.Logger.Destination),
 		Mode:        protocol.LogMode(p.Logger.Mode),
@@ -77,6 +79,14 @@ func (l *launchedTask) specWithoutCommand(m *machine.Machine, p *task.Process, i
 	}
 	l.setAttributes(&spec, p)
 	return spec, sandbox.AddSecrets(&spec, l.secretsDir, &l.Launch, p)
+}
+
+// needsNewKeyring reports whether a process of user u must not share the session keyring of the shim
+// and the supervisor. In a job, that is the Mesos agent's. In a detached task, it is already a new one;
+// see launch.Start.
+func (l *launchedTask) needsNewKeyring(u sandbox.User) bool {
+	isJob := l.Job != task.JobKey{}
+	return l.Private && (isJob || u.UID != os.Geteuid() || l.Task.PrivateUsers())
 }
 
 // envWithWatchdog returns a process's environment from the task file. For a process with a

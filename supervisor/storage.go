@@ -158,7 +158,7 @@ func (g *storageGuard) describeUnusable(s task.Storage, err error) string {
 	if g.config.Callbacks.Contained {
 		return reason
 	}
-	return fmt.Sprintf(`%s; the task starts when it is back, or with an empty volume after "dewar volume rm --local %s %s"`, reason, text.ShellQuote(g.launch.Task.Name), s.Name)
+	return fmt.Sprintf(`%s; the task starts when it is back, or with an empty volume after "dewar volume rm --local %s %s"`, reason, text.ShellQuote(g.launch.VolumeOwner()), s.Name)
 }
 
 // resolve stops the older of two tasks that have one volume, unless this one is already stopping.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/logscan"
@@ -53,7 +54,7 @@ const (
 func TestCauseOfRealCrashes(t *testing.T) {
 	for _, c := range readCrashes(t) {
 		for _, start := range []string{"starting\n", "FATAL no huge pages\nINFO starting\n"} {
-			run := machine.Run{Tail: linesUpToError(start+c.output, 0)}
+			run := machine.Run{Tail: excerptOfExited(start+c.output, 0)}
 			if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
 				t.Errorf("%s after %q: got %s, want %s", c.name, start, got, want)
 			}
@@ -67,7 +68,7 @@ func TestCauseOfRealCrashesInJSON(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		run := machine.Run{Tail: linesUpToError(string(line), 0)}
+		run := machine.Run{Tail: excerptOfExited(string(line), 0)}
 		message := strings.Join(strings.Fields(c.message), " ")
 		if got, want := displayedCause(t, run, crashExit), `"no start: `+message+`"`; got != want {
 			t.Errorf("%s: got %s, want %s", c.name, got, want)
@@ -88,7 +89,7 @@ func TestCauseOfRealServers(t *testing.T) {
 		header, output, _ := strings.Cut(string(data), "\n--- stdout\n")
 		_, want, _ := strings.Cut(header, "\n")
 		stdout, stderr, _ := strings.Cut(output, "--- stderr\n")
-		run := machine.Run{Tail: linesUpToError(stderr, 0), StdoutTail: linesUpToError(stdout, 0)}
+		run := machine.Run{Tail: excerptOfExited(stderr, 0), StdoutTail: excerptOfExited(stdout, 0)}
 		if got := displayedCause(t, run, crashExit); got != `"`+want+`"` {
 			t.Errorf("%s: got %s, want %q", path, got, want)
 		}
@@ -103,11 +104,11 @@ func TestCauseOfOlderElixirRelease(t *testing.T) {
 	stdout := "[notice] Application mailer exited\n    ** (EXIT) an exception was raised:\n        " + message + "\n" +
 		strings.Repeat("            (stdlib 4.2) gen_server.erl:851: :gen_server.init_it/2\n", 6) +
 		`{"Kernel pid terminated",application_controller,"` + term + `"}`
-	run := machine.Run{Tail: linesUpToError(notice+"\n\nCrash dump is being written to: erl_crash.dump...done", 0)}
+	run := machine.Run{Tail: excerptOfExited(notice+"\n\nCrash dump is being written to: erl_crash.dump...done", 0)}
 	if got := displayedCause(t, run, crashExit); got != `"`+notice+`"` {
 		t.Errorf("without a message: got %s, want the notice", got)
 	}
-	run.StdoutTail = linesUpToError(stdout, 0)
+	run.StdoutTail = excerptOfExited(stdout, 0)
 	if got := displayedCause(t, run, crashExit); got != `"`+message+`"` {
 		t.Errorf("got %s, want %q", got, message)
 	}
@@ -119,7 +120,7 @@ func TestEarlierCrashIsNotTheCause(t *testing.T) {
 	later := append(crashes, realCrash{name: "a plain line", message: "no license", output: "no license\n"})
 	for _, worker := range crashes {
 		for _, c := range later {
-			run := machine.Run{Tail: linesUpToError(worker.output+strings.Repeat("served\n", logscan.TailLines)+c.output, 0)}
+			run := machine.Run{Tail: excerptOfExited(worker.output+strings.Repeat("served\n", logscan.TailLines)+c.output, 0)}
 			if got, want := displayedCause(t, run, crashExit), `"`+c.message+`"`; got != want {
 				t.Errorf("%s after %s: got %s, want %s", c.name, worker.name, got, want)
 			}
@@ -134,8 +135,8 @@ func TestCauseInLongJSONLine(t *testing.T) {
 		padding := strings.Repeat("x", size)
 		fatal := `{"level":"fatal","caller":"` + padding + `","msg":"opening the store failed","error":"cannot reach db7","stack":"` + padding + `"}`
 		bye := strings.Repeat(`{"level":"info","caller":"`+padding+`","msg":"bye"}`+"\n", logscan.TailLines)
-		crashed := machine.Run{Tail: lastLines(bye+fatal, 0)}
-		stopped := machine.Run{Tail: prependError(fatal, lastLines(bye, 0))}
+		crashed := machine.Run{Tail: excerptOfKilled(bye+fatal, 0)}
+		stopped := machine.Run{Tail: storedExcerpt(logscan.Run{StopSignal: time.Now()}, fatal+"\n"+bye, 0)}
 		for _, stdout := range []string{"", "ready"} {
 			crashed.StdoutTail = stdout
 			stopped.StdoutTail = stdout

@@ -1,9 +1,7 @@
 package supervisor
 
 import (
-	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -24,23 +22,21 @@ func TestStoredOutputRevealsNothing(t *testing.T) {
 	needs.Time(t)
 	dir := task.Dir(t.TempDir())
 	id := task.RunID{Process: "web"}
-	secretPath := filepath.Join(t.TempDir(), "password")
 	logPath := dir.Logs(id) + "/stderr"
-	process := task.Process{Name: "web", SecretFiles: map[string]string{"PASSWORD": "password"}}
-	launch := newLaunchedTask(dir, task.Launch{Task: task.Task{Processes: []task.Process{process}}}, "")
-	spec := protocol.Spec{Args: []string{"web"}, Cwd: "/", Dest: "file", Mode: "standard", LogDir: "logs", SecretFiles: []string{"PASSWORD=" + secretPath}}
-	if err := errors.Join(client.WriteSpec(dir, id, spec), os.MkdirAll(dir.Logs(id), 0o700)); err != nil {
+	launch := newLaunchedTask(dir, task.Launch{Task: task.Task{Processes: []task.Process{{Name: "web"}}}}, "")
+	if err := os.MkdirAll(dir.Logs(id), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		log := leaky.Draw(t)
 		logged := rapid.SampledFrom([]string{log.Text, ""}).Draw(t, "log") // without it, there is only the shim's tail
-		if err := errors.Join(os.WriteFile(secretPath, []byte(log.Secret), 0o600), os.WriteFile(logPath, []byte(logged), 0o600)); err != nil {
+		if err := os.WriteFile(logPath, []byte(logged), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		status := protocol.Status{Tail: log.Text[max(0, len(log.Text)-protocol.MaxTail):]}
 		run := machine.Run{Stop: rapid.SampledFrom([]*machine.StopState{nil, {At: machine.Instant{Wall: time.Now().UnixNano()}}}).Draw(t, "stop")}
-		run.Tail, _ = launch.failedOutput(id, 0).tails(run, status)
+		output := failedOutput{launch: &launch, id: id, secrets: mask.New([][]byte{[]byte(log.Secret)})}
+		run.Tail, _ = output.tails(run, status)
 		run.StdoutTail = rapid.SampledFrom([]string{"", "ready"}).Draw(t, "stdout")
 		if run.Tail == "" {
 			t.Fatal("nothing was stored")
@@ -55,4 +51,12 @@ func TestStoredOutputRevealsNothing(t *testing.T) {
 		leaky.Check(t, "the reworded final message", health.Reword(message))
 		leaky.Check(t, "the failure of an update", health.Reword("process web "+crashExit+health.OutputLabel+failure.Output))
 	})
+}
+
+func TestOutputIsNotStoredWithoutItsSecrets(t *testing.T) {
+	process := task.Process{Name: "web", Secrets: map[string]string{"PASSWORD": "password"}}
+	launch := newLaunchedTask(task.Dir(t.TempDir()), task.Launch{Task: task.Task{Processes: []task.Process{process}}}, "")
+	if _, ok := launch.failedOutput(task.RunID{Process: "web"}, 0); ok {
+		t.Error("the output may be stored, although no shim has the values to mask")
+	}
 }

@@ -59,7 +59,7 @@ func (cg *taskCgroups) limitsWithoutCgroups() []string {
 		return nil
 	}
 	own := cg.machine.RequestedLimits("")
-	if cg.launch.GroupsWhy == cgroup.MesosLeafReason { // the agent enforces the task's allocation
+	if cg.launch.isInMesosLeaf() { // the agent enforces the task's allocation
 		own.CPU = 0
 		own.RAM = 0
 	}

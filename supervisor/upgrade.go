@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/journal"
@@ -80,10 +79,7 @@ func (u *upgrader) handOver(s successor) error {
 		return nil
 	}
 	if u.shim.events() != nil {
-		err := u.shim.requestSuccessor()
-		if errors.As(err, new(*client.RejectedError)) {
-			u.config.logf("the shim is an older version and may take a few seconds to start the next supervisor: %v", err)
-		} else if err != nil {
+		if err := u.shim.requestSuccessor(); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ func TestAssignment(t *testing.T) {
 	if diff := cmp.Diff(want, bound); diff != "" {
 		t.Errorf("task mismatch (-want +got):\n%s", diff)
 	}
-	read.Task, a.Task, a.Version = Task{}, Task{}, AssignmentVersion
+	read.Task, a.Task, a.Version = Task{}, Task{}, lastReleaseVersion
 	if diff := cmp.Diff(a, read.Assignment); diff != "" {
 		t.Errorf("other fields (-want +got):\n%s", diff)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -60,6 +61,26 @@ func (t Task) OOMScoreAdjOf(p Process) int {
 
 // UmaskOf returns the umask for the runs of a process.
 func (t Task) UmaskOf(p Process) Umask { return valueOrDefault(p.Umask, t.Umask, DefaultUmask) }
+
+// WithUmasksOf returns t with its umasks written as in other, wherever that does not change their
+// effect. A file that only spells out the default, or omits it, is then no different.
+func (t Task) WithUmasksOf(other Task) Task {
+	if t.UmaskOf(Process{}) != other.UmaskOf(Process{}) {
+		return t
+	}
+	t.Umask = other.Umask
+	byName := make(map[string]Process, len(other.Processes))
+	for _, p := range other.Processes {
+		byName[p.Name] = p
+	}
+	t.Processes = slices.Clone(t.Processes)
+	for i, p := range t.Processes {
+		if same, ok := byName[p.Name]; ok && t.UmaskOf(p) == other.UmaskOf(same) {
+			t.Processes[i].Umask = same.Umask
+		}
+	}
+	return t
+}
 
 // CwdOf returns the working directory for the runs of a process, "" for the sandbox.
 func (t Task) CwdOf(p Process) string { return cmp.Or(p.Cwd, t.Cwd) }

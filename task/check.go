@@ -56,7 +56,7 @@ const (
 	NoAction Action = "none"      // only reported, and visible to edges; the default for readiness, which allows no other
 )
 
-// HTTPCheck sends one request on a new connection. It does not follow redirects.
+// HTTPCheck sends one request on a new connection. See FollowRedirects.
 type HTTPCheck struct {
 	Host     string            `json:"host,omitempty" secret:"no"`   // default "localhost": 127.0.0.1 and ::1, success on either
 	Port     Port              `json:"port,omitempty"`               // a number, or the name of one of the task's ports; default "health"

@@ -15,7 +15,8 @@ func (ref *checkRef) label() string {
 	if ref.process == "" {
 		return Quote(ref.Name)
 	}
-	return Quote(TruncateMessage(ref.process) + "/" + ref.Name)
+	process := ref.process[:min(len(ref.process), MaxMessageSize)] // an invalid name can be very long
+	return Quote(process + "/" + ref.Name)
 }
 
 func (t *Task) checkRefs() []checkRef {

@@ -15,20 +15,27 @@ import (
 //	processes[web].cmdline: "a" → "b"
 //
 // Processes are matched by name, and files by path. The result is empty for equal tasks.
-func Diff(a, b Task) []string {
-	var d diff
-	d.objects("", taskFields(a), taskFields(b))
-	return formatDifferences(d.found)
-}
+func Diff(a, b Task) []string { return unredacted.Diff(a, b) }
 
 // DiffJobs is Diff for jobs. Lines about their tasks begin with "task.".
-func DiffJobs(a, b Job) []string { return formatDifferences(CompareJobs(a, b)) }
+func DiffJobs(a, b Job) []string { return unredacted.DiffJobs(a, b) }
 
 // CompareJobs is like DiffJobs, but returns the parts of each line.
-func CompareJobs(a, b Job) []Difference {
-	var d diff
-	d.objects("", jobFields(a), jobFields(b))
-	return d.found
+func CompareJobs(a, b Job) []Difference { return unredacted.CompareJobs(a, b) }
+
+// unredacted is always nil.
+var unredacted *Redaction
+
+// MarkNewDefaults returns the lines of a diff, with a note on those that are also in defaults: the diff
+// from a file's task or job with the last release's defaults to the one with the new defaults.
+func MarkNewDefaults(lines, defaults []string) []string {
+	marked := slices.Clone(lines)
+	for i, line := range lines {
+		if slices.Contains(defaults, line) {
+			marked[i] += " (new default)"
+		}
+	}
+	return marked
 }
 
 // Difference is a field that differs between two tasks or jobs.
@@ -63,7 +70,10 @@ func jobFields(j Job) map[string]any {
 	return m
 }
 
-type diff struct{ found []Difference }
+type diff struct {
+	redacts bool // values are shown as by redactJSON
+	found   []Difference
+}
 
 // taskFields returns a task as a JSON object, with its processes keyed by name.
 func taskFields(t Task) map[string]any {
@@ -146,10 +156,16 @@ func (d *diff) values(path string, a, b any) {
 		d.contents(path, contentA, contentB)
 		return
 	}
-	if before, after := compactJSON(a), compactJSON(b); before != after {
-		before, after = excerptDifference(before, after)
-		d.found = append(d.found, Difference{Field: path, Old: before, New: after})
+	before, after := compactJSON(a), compactJSON(b)
+	if before == after {
+		return
 	}
+	if d.redacts { // before the excerpt, which could cut off the start of a URL
+		before = compactJSON(redactJSON(a))
+		after = compactJSON(redactJSON(b))
+	}
+	before, after = excerptDifference(before, after)
+	d.found = append(d.found, Difference{Field: path, Old: before, New: after})
 }
 
 func compactJSON(v any) string {

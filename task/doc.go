@@ -2,7 +2,7 @@
 // Check, Resources, Launch, and everything that can be computed from them without
 // running anything.
 //
-// The package is stable: later releases of Dewar keep its import path and exported names.
+// The package is public: a change to its exported names requires an upgrade step in the changelog.
 //
 // Its input is a task as Go values or as JSON that Dewar wrote (task.json). Its output
 // is the same values with every default filled in, the problems found in them

@@ -33,6 +33,10 @@ func ImageIsolation() Isolation {
 	return i
 }
 
+// RunsImageDirectly reports whether a process has an image and no cmdline. Its command is then written
+// for a container runtime, which sends the stop signal to that command alone.
+func (t *Task) RunsImageDirectly(p Process) bool { return t.ImageOf(p) != "" && p.Cmdline == "" }
+
 // UnboundImages returns the ImageNames that are registry references without a digest. Such a
 // reference may resolve to a different image at any time.
 func (t *Task) UnboundImages() []string {

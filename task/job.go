@@ -34,6 +34,15 @@ type Job struct {
 	RescheduleAfter Duration          `json:"reschedule_after,omitempty" since:"3" replace:"no" aurora:"keep"` // time in a crash loop after which an instance moves; 0: never
 	Compatibility   Compatibility     `json:"compatibility,omitempty" since:"3" secret:"no" replace:"no"`      // a change applies to later tasks
 	Task            Task              `json:"task"`
+
+	// Omitted is set by package file, and is not stored. It has the paths of the fields whose default has
+	// changed since the last release, and whether the file omits each. Those that it omits have the
+	// old default here, which a scheduler replaces if its log format allows that.
+	Omitted map[string]bool `json:"-" secret:"no"`
+
+	// EnvFileNames is set by package file, and is not encoded. It has the names of the variables that
+	// were read from an env_file, or is nil if they are unknown; see Redaction.
+	EnvFileNames []string `json:"-" secret:"no"`
 }
 
 // DefaultJob returns a job with every default set, except Name.

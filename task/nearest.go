@@ -1,6 +1,10 @@
 package task
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
 
 // Nearest returns the candidate that a person who wrote word most likely meant, or ""
 // if none is similar. At most a third of the letters may differ, or one of two. The
@@ -81,4 +85,23 @@ func Quote(text string) string {
 	}
 	head, tail := []rune(text[:2*maxLen/3]), []rune(text[len(text)-maxLen/4:])
 	return strconv.Quote(string(head[:len(head)-1]) + "…" + string(tail[1:]))
+}
+
+// NearestHost returns the host that was most likely meant by name, or "" if none is similar. A
+// name without a domain is compared with the first label of each host.
+func NearestHost(name string, hosts []string) string {
+	if strings.Contains(name, ".") {
+		if nearest := Nearest(name, hosts); nearest != "" {
+			return nearest
+		}
+	}
+	labels := make([]string, len(hosts))
+	for i, host := range hosts {
+		labels[i], _, _ = strings.Cut(host, ".")
+	}
+	label, _, _ := strings.Cut(name, ".")
+	if nearest := Nearest(label, labels); nearest != "" {
+		return hosts[slices.Index(labels, nearest)]
+	}
+	return ""
 }

@@ -1,9 +1,11 @@
 package task
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 )
 
@@ -35,6 +37,35 @@ func (s Storage) Variable() string {
 
 // Megabytes returns Size in the unit of a Mesos disk resource, rounded up.
 func (s Storage) Megabytes() float64 { return math.Ceil(float64(s.Size) / (1 << 20)) }
+
+// VolumeOwner returns the task name to which the volumes of a task of "dewar run" belong.
+func (l *Launch) VolumeOwner() string { return cmp.Or(l.VolumesOf, l.Task.Name) }
+
+// RefersToStorage reports whether a string in the task names one of its volumes by a template, a
+// variable or its path. The templates must not be bound yet.
+func (t *Task) RefersToStorage() bool {
+	withoutStorage := *t
+	withoutStorage.Storage = nil
+	found := false
+	mapStrings(toJSONObject(&withoutStorage), func(text string) string {
+		for variable := range Bindings(nil).Variables(text) {
+			found = found || StorageOf(variable) != ""
+		}
+		for _, s := range t.Storage {
+			found = found || strings.Contains(text, s.Variable()) || strings.Contains(text, "{{"+SandboxVariable+"}}/"+s.Name)
+			found = found || containsPath(text, s.Path)
+		}
+		return text
+	})
+	return found
+}
+
+// containsPath reports whether a word in text is the absolute path dir, or one below it. dir may be empty.
+func containsPath(text, dir string) bool {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(" \t\n=:,;\"'", r) }
+	isInDir := func(word string) bool { return strings.HasPrefix(word+"/", dir+"/") }
+	return dir != "" && slices.ContainsFunc(strings.FieldsFunc(text, isSeparator), isInDir)
+}
 
 // CheckStorageName returns an error if name is not a valid name of storage.
 func CheckStorageName(name string) error {

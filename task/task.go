@@ -1,5 +1,7 @@
 package task
 
+import "slices"
+
 // Task is a small graph of processes that are started and stopped together. Its field names and
 // defaults are Aurora's; docs/ describes where the meaning differs.
 type Task struct {
@@ -15,8 +17,8 @@ type Task struct {
 	User             string         `json:"user,omitempty" secret:"no"` // empty: the user who starts the task
 	OOM              OOM            `json:"oom,omitempty"`
 	DiskAction       DiskAction     `json:"disk_action,omitempty"`
-	KeepLogs         []string       `json:"keep_logs,omitempty" since:"6" replace:"no" secret:"no"` // see Launch.TrimsLogs
-	Check            *Check         `json:"check,omitempty"`                                        // the task-level check: Aurora's health_check_config
+	KeepLogs         []string       `json:"keep_logs,omitempty" since:"6" secret:"no"` // see Launch.TrimsLogs
+	Check            *Check         `json:"check,omitempty"`                           // the task-level check: Aurora's health_check_config
 	Lifecycle        *Lifecycle     `json:"lifecycle,omitempty"`
 	Announce         *Announce      `json:"announce,omitempty"`
 	Notify           *Notify        `json:"notify,omitempty" since:"2"`
@@ -25,7 +27,14 @@ type Task struct {
 	Storage          []Storage      `json:"storage,omitempty" since:"3"`
 	Artifacts        []Artifact     `json:"artifacts,omitempty" since:"3"` // installed in this order, before Files
 	Files            []File         `json:"files,omitempty" since:"3"`
+	AllowUsers       []string       `json:"allow_users,omitempty" since:"12" secret:"no"` // further accounts that may reach the sandbox and the volumes
+	Behaviors        []Behavior     `json:"behaviors,omitempty" since:"12" secret:"no"`
 	Attributes
+}
+
+// HasSecrets reports whether a process of the task reads a secret.
+func (t *Task) HasSecrets() bool {
+	return slices.ContainsFunc(t.Processes, func(p Process) bool { return len(p.Secrets)+len(p.SecretFiles) > 0 })
 }
 
 // Process is one node of a task's graph. Each execution of it is a run; runs are
@@ -38,7 +47,8 @@ type Process struct {
 	Daemon       bool              `json:"daemon,omitempty"`
 	Ephemeral    bool              `json:"ephemeral,omitempty"`
 	Final        bool              `json:"final,omitempty"`
-	MinDuration  Duration          `json:"min_duration"` // the minimum time between the end of a run and the next start
+	MinDuration  Duration          `json:"min_duration"`                 // the minimum time between the end of a run and the next start
+	StayUp       bool              `json:"stay_up,omitempty" since:"12"` // a daemon that exits with status 0 within a second is not up
 	Backoff      *Backoff          `json:"backoff,omitempty"`
 	Logger       Logger            `json:"logger"`
 	Stderr       Stderr            `json:"stderr,omitzero" since:"2"`
@@ -105,7 +115,7 @@ const (
 	StderrToStdout Stderr = "stdout" // the stdout log, interleaved in write order
 )
 
-// IsZero leaves the default out of JSON, so that older versions accept it.
+// IsZero leaves the default out of JSON.
 func (s Stderr) IsZero() bool { return s == "" || s == StderrOwn }
 
 // Logger specifies where a process's stdout and stderr go.
@@ -190,8 +200,24 @@ type Launch struct {
 	// earlier release has launched lacks it, and keeps its path.
 	ShortTmpDir bool `json:"short_tmpdir,omitempty"`
 
-	// OneOff makes a run whose result is lost count as failed, so that it is not repeated.
+	// Private closes the task's directory and volumes to accounts that it does not name. It also keeps the
+	// caller's session keyring from a process of another user, and from the whole task if
+	// it is detached. A task that an earlier release has launched lacks it.
+	Private bool `json:"private,omitempty"`
+
+	// VerifyAgent makes the executor verify a Mesos agent that requires client certificates, even if the
+	// agent's settings do not request that. A task that an earlier release has launched lacks it.
+	VerifyAgent bool `json:"verify_agent,omitempty"`
+
+	// AllowedUIDs are the IDs that Task.AllowUsers had at the launch.
+	AllowedUIDs []int `json:"allowed_uids,omitempty"`
+
+	// OneOff makes a run whose result is lost count as failed, and a stop for a shutdown final, so that
+	// the command is not repeated.
 	OneOff bool `json:"one_off,omitempty"`
+
+	// VolumesOf is the name of the task whose volumes a one-off task uses; see VolumeOwner.
+	VolumesOf string `json:"volumes_of,omitempty"`
 
 	// MappedUser is the "uid:gid" in the task's images that represents User, if its storage has decided
 	// that. The default is the user of the task's image, or else of the first process's.
@@ -201,10 +227,33 @@ type Launch struct {
 	// for display. A task that an earlier release has launched lacks it.
 	BoundFromFiles []string `json:"bound_from_files,omitempty"`
 
+	// SpecifiedPorts names the Ports whose numbers came from the command line.
+	SpecifiedPorts []string `json:"specified_ports,omitempty"`
+
+	// EnvFileNames lists the variables that were read from an env_file, or is nil if that is unknown; see
+	// Redaction.
+	EnvFileNames []string `json:"env_file_names,omitzero"`
+
+	// DirectoryDigests identifies the names, modes and contents in each local directory that was shipped, by
+	// index in Task.Artifacts. Unlike the artifact's SHA256, it does not depend on modification times. A task
+	// that an earlier release has launched lacks it.
+	DirectoryDigests map[int]string `json:"directory_digests,omitempty"`
+
 	// SecretsDir is the absolute path of the secrets directory at the launch, if the task has secrets and
 	// runs outside Mesos. It is searched for those that are missing in the supervisor's own directory.
 	SecretsDir string `json:"secrets_dir,omitempty"`
+
+	// GroupsCause is the kind of GroupsWhy. A task that an earlier release has launched lacks it.
+	GroupsCause NoCgroupsCause `json:"groups_cause,omitempty"`
 }
+
+// NoCgroupsCause is why a task has CgroupsNone. It is empty for the causes on which no rule depends.
+type NoCgroupsCause string
+
+const (
+	NoCgroupsRequested   NoCgroupsCause = "requested"     // the task was started with --isolation=none
+	NoCgroupsInMesosLeaf NoCgroupsCause = "in_mesos_leaf" // the Mesos agent allows none inside its containers
+)
 
 // CgroupMode specifies whether a task's processes run in their own cgroups.
 type CgroupMode string

@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"strings"
 )
 
 // Validate returns the problems that make a task invalid. It stops collecting when there are
@@ -59,6 +60,8 @@ func (v *validator) task() {
 	validateChoice(v, Path{"oom"}, v.OOM, OOMs)
 	validateChoice(v, Path{"disk_action"}, v.DiskAction, DiskActions)
 	v.keepLogs()
+	v.allowUsers()
+	v.behaviors()
 	v.attributes(Path{}, &v.Attributes)
 	v.isolation(v.Isolation)
 	v.storage()
@@ -92,3 +95,11 @@ func (v *validator) positiveDuration(path Path, d Duration) {
 }
 
 func lastStep(path Path) any { return path[len(path)-1] }
+
+func (v *validator) allowUsers() {
+	for i, name := range v.AllowUsers {
+		if name == "" || strings.Contains(name, ":") {
+			v.add(Path{"allow_users", i}, "allow_users: invalid user %s: specify a name or a UID, without a group", Quote(name))
+		}
+	}
+}

@@ -28,7 +28,7 @@ type ChunkRequest struct {
 	Streams   []Stream  `json:"streams,omitempty"`   // empty for both
 	Grep      string    `json:"grep,omitempty"`      // regular expression
 	Since     time.Time `json:"since,omitzero"`      // skip earlier lines
-	Until     time.Time `json:"until,omitzero"`      // skip later lines; older observers ignore it
+	Until     time.Time `json:"until,omitzero"`      // skip later lines
 
 	From Positions `json:"from,omitempty"`
 	Size int       `json:"size"` // stop when the sizes of the lines add up to this
@@ -40,7 +40,7 @@ type ChunkRequest struct {
 	Ended  bool   `json:"ended,omitempty"`  // the scheduler considers the task terminated
 	Stamp  uint64 `json:"stamp,omitempty"`  // of the previous Chunk
 
-	Exact bool `json:"exact,omitempty"` // also return line terminators and the exit status; older observers ignore it
+	Exact bool `json:"exact,omitempty"` // also return line terminators and the exit status
 }
 
 // Chunk is the response to a ChunkRequest.
@@ -53,6 +53,10 @@ type Chunk struct {
 	More bool     `json:"more,omitempty"` // further lines may be available now
 	Done bool     `json:"done,omitempty"` // there will be no further lines
 	Gaps []string `json:"gaps,omitempty"` // logs whose position in From has been removed
+
+	// Dropped lists the runs that were read, and of whose output the shim could not write a part. Later chunks
+	// may repeat them. With Exact, Gaps reports that instead.
+	Dropped []task.RunID `json:"dropped,omitempty"`
 
 	Exact bool `json:"exact,omitempty"` // confirms ChunkRequest.Exact
 	Exit  *int `json:"exit,omitempty"`  // with Exact and Done, the first process's exit status, unless it has none or a 0 would hide a failure
@@ -123,6 +127,9 @@ func (m *lineMerger) readChunk(ctx context.Context, r ChunkRequest) (*Chunk, err
 		return nil, cmp.Or(err, m.readErr)
 	}
 	chunk := &Chunk{Exact: r.Exact}
+	if !r.Exact {
+		m.OnLoss = func(loss *LossError) { chunk.Dropped = append(chunk.Dropped, loss.RunID) }
+	}
 	var err error
 	if r.Last != nil {
 		err = m.seekLast(ctx, chunk)
@@ -130,6 +137,7 @@ func (m *lineMerger) readChunk(ctx context.Context, r ChunkRequest) (*Chunk, err
 		err = m.collect(ctx, chunk, min(r.Size, MaxChunkSize))
 	}
 	for _, s := range m.sources {
+		m.checkDropped(s)
 		if s.gap {
 			chunk.Gaps = append(chunk.Gaps, LogName(s.run.Process, s.stream))
 		}

@@ -22,7 +22,7 @@ func (m *lineMerger) setExit(chunk *Chunk) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if status.Dropped > 0 { // the disk was full
+	if status.Dropped > 0 || m.bytesInLogs() < status.StdoutBytes+status.StderrBytes { // the disk was full, or a log was deleted
 		chunk.Gaps = append(chunk.Gaps, "the output")
 	}
 	switch {
@@ -32,4 +32,14 @@ func (m *lineMerger) setExit(chunk *Chunk) error {
 		chunk.Exit = run.Exit
 	}
 	return nil
+}
+
+// bytesInLogs returns the total size of the files that the sources have read to their end.
+func (m *lineMerger) bytesInLogs() (size int64) {
+	for _, s := range m.sources {
+		if s.log != nil {
+			size += s.log.off
+		}
+	}
+	return size
 }

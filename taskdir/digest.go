@@ -33,6 +33,8 @@ func (v *View) ShippedDigest() string {
 	recorded := ReadArtifactDigests(v.Dir)
 	for i, a := range t.Artifacts {
 		switch {
+		case v.Launch.DirectoryDigests[i] != "":
+			digests = append(digests, v.Launch.DirectoryDigests[i])
 		case a.SHA256 != "":
 			digests = append(digests, strings.ToLower(a.SHA256))
 		case i < len(recorded):

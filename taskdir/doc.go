@@ -31,7 +31,7 @@
 // Follow, Tail and Lines wait on inotify for journal appends and replacement, released locks (their
 // files are closed), and files that are created, removed or renamed. The journal may be created
 // after Follow is called. Follow returns when the directory is removed. At the user's limits for
-// inotify, Follow polls, because restarts and deployments depend on it; Tail and Lines fail.
+// inotify, they poll.
 //
 // ReadChunk is for remote readers, which poll. It keeps no state between calls.
 //

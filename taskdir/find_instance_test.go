@@ -43,8 +43,8 @@ func TestFindByInstance(t *testing.T) {
 			t.Errorf("Find(%q) = %q, %v; want %q", query, got, err, want)
 		}
 	}
-	if match, err := l.Lookup("www/prod/web/1", ToChange); err == nil {
-		t.Errorf("ToChange chose %s among two unfinished tasks", match.Dir)
+	if dir, err := l.Lookup("www/prod/web/1", ToChange); err == nil {
+		t.Errorf("ToChange chose %s among two unfinished tasks", dir)
 	}
 }
 

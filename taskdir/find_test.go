@@ -81,10 +81,7 @@ func TestFindByName(t *testing.T) {
 		}
 	}
 	lookup := func(purpose Purpose) func(string) (task.Dir, error) {
-		return func(query string) (task.Dir, error) {
-			match, err := p.Lookup(query, purpose)
-			return match.Dir, err
-		}
+		return func(query string) (task.Dir, error) { return p.Lookup(query, purpose) }
 	}
 	older, newer := launch("z", time.Second), launch("b", 2*time.Second)
 	expect("the newest", p.Find, newer)

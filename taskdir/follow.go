@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/inotify"
+	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -66,8 +68,7 @@ func Follow(ctx context.Context, dir task.Dir, fn func(Change) (more bool, err e
 // follower holds the state of a call to Follow, Tail or Lines.
 type follower struct {
 	*taskReader
-	watch      *inotify.Watcher // nil unless logs are followed
-	dirWd      int              // watch descriptor of the task's directory
+	watch      *inotify.DirWatcher // nil unless logs are followed
 	first      bool
 	changed    bool // since the last report
 	pending    []machine.Entry
@@ -76,11 +77,11 @@ type follower struct {
 
 // newFollower returns a follower to which the watches of logs can be added.
 func newFollower(dir task.Dir) (*follower, error) {
-	w, wd, err := inotify.Open(string(dir), followEvents|unix.IN_ONLYDIR)
+	w, err := inotify.WatchDir(string(dir), followEvents)
 	if err != nil {
 		return nil, fmt.Errorf("follow task %s: %w", filepath.Base(string(dir)), err)
 	}
-	return &follower{taskReader: newTaskReader(dir), watch: w, dirWd: wd}, nil
+	return &follower{taskReader: newTaskReader(dir), watch: w}, nil
 }
 
 func (f *follower) close() error {
@@ -89,6 +90,33 @@ func (f *follower) close() error {
 		return nil
 	}
 	return f.watch.Close()
+}
+
+// logEvents are the inotify events in a log directory that indicate new data, or that the directory is
+// being deleted.
+const logEvents = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_MOVED_TO | unix.IN_DELETE
+
+// openRunLog returns a reader of a run's log, and if watch is set, watches its directory. The error
+// matches fs.ErrNotExist if there is no such directory.
+func (f *follower) openRunLog(run task.RunID, stream Stream, watch bool) (*logFile, error) {
+	l := &logFile{stream: stream}
+	l.openDir = func() (*os.File, error) {
+		d, err := safefile.OpenDir(string(f.dir), f.dir.Logs(run))
+		if err != nil || !watch {
+			return d, err
+		}
+		l.watch, err = f.watch.Add(fmt.Sprintf("/proc/self/fd/%d", d.Fd()), logEvents)
+		if err != nil {
+			return nil, errors.Join(err, d.Close())
+		}
+		return d, nil
+	}
+	var err error
+	l.dir, err = l.openDir()
+	if err != nil {
+		return nil, err
+	}
+	return l, nil
 }
 
 // readEntries reads new journal entries into pending.
@@ -163,22 +191,27 @@ func (f *follower) waitToReadAgain(ctx context.Context) error {
 	return nil
 }
 
-// waitForLogs waits until a watched log whose name starts with prefix may have new data.
-func (f *follower) waitForLogs(ctx context.Context, prefix string) error {
+// waitForLogs waits until a watched log whose name starts with prefix may have new data. If the directory
+// of a live run's log is missing, set poll: no event announces that the shim has created it again.
+func (f *follower) waitForLogs(ctx context.Context, prefix string, poll bool) error {
+	var deadline time.Time
+	if poll {
+		deadline = time.Now().Add(maxReportInterval)
+	}
 	for {
-		events, err := f.watch.Wait(ctx, time.Time{})
+		events, err := f.watch.Wait(ctx, deadline)
 		if err != nil {
 			return err
 		}
-		more := false
+		more := len(events) == 0
 		for _, e := range events {
 			switch {
-			case e.Watch == f.dirWd && e.Mask&dirGoneEvents != 0:
+			case f.watch.IsAdded(e):
+				more = more || strings.HasPrefix(e.Name, prefix) || e.Mask&unix.IN_DELETE != 0
+			case e.Mask&dirGoneEvents != 0:
 				return f.removedError()
-			case e.Watch == f.dirWd || e.Mask&unix.IN_Q_OVERFLOW != 0:
-				more = f.handleEvent(e) || more
 			default:
-				more = more || strings.HasPrefix(e.Name, prefix)
+				more = f.handleEvent(e) || more
 			}
 		}
 		if more {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"time"
 	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/task"
@@ -23,6 +24,12 @@ type lineSource struct {
 	lines   []Line   // read but not yet reported
 	drained bool     // no more data for now
 
+	received    int64 // bytes that were read from the log of run
+	ignoreDrops bool  // run had dropped output before a part of its log was selected
+
+	raw          []byte    // with Raw, backs the Text of lines
+	drainedUntil time.Time // with Raw, a time before which it has no further data
+
 	storage []Line    // backing array of lines
 	timed   *TimedLog // the file that was read last, with its index
 
@@ -38,6 +45,9 @@ func (s *lineSource) read(o *LinesOptions, buf []byte, final bool) (more bool, e
 		if err := l.openTail(-1); err != nil || l.file == nil {
 			return false, err
 		}
+	}
+	if o.Raw {
+		return s.readRaw()
 	}
 	n, err := l.file.ReadAt(buf, l.off)
 	if err != nil && err != io.EOF {
@@ -90,6 +100,7 @@ func partialRuneLen(b []byte) int {
 func (s *lineSource) bufferLines(text []byte, required *literal) error {
 	start := s.log.off
 	s.log.off += int64(len(text))
+	s.received += int64(len(text))
 	if start == 0 && s.timed != nil {
 		s.timed.window = nil // the file may have been truncated
 	}

@@ -3,16 +3,12 @@ package taskdir
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -44,6 +40,17 @@ type LinesOptions struct {
 	Match     func(Line) bool
 	Last      *int // report only this many of the existing lines; nil for all
 	Width     int  // if positive, Text is truncated to this many bytes after Match, which bounds the memory for Last
+
+	// Raw reports bytes as they arrive, instead of lines. Text then has any part of a log, with its line
+	// terminators, and is valid only until the callback returns. With Follow, it continues until the task
+	// finishes, for the output of orphans. It excludes Last and MayRead.
+	Raw bool
+	// OnLoss, if not nil, is called when output of a selected run is found to be lost. With Since, Until or
+	// Last, what the shim had dropped before the call is ignored, because its position is unknown.
+	OnLoss func(*LossError)
+	// FromLaunch means that the caller expects every byte since the task's launch, so that removed logs
+	// are lost output too. It requires Follow, OnLoss and Processes.
+	FromLaunch bool
 
 	// FollowRestart makes Follow continue when "dewar restart" finishes the task.
 	FollowRestart bool
@@ -78,9 +85,16 @@ func Lines(ctx context.Context, dir task.Dir, o LinesOptions, fn func(Line) erro
 		return err
 	}
 	m := &lineMerger{follower: f, LinesOptions: o, emit: fn, holdPartial: o.Follow}
+	m.ignoreEarlierDrops = o.Last != nil || !o.Since.IsZero() || !o.Until.IsZero()
 	err = m.initSources()
 	if err == nil {
 		err = m.run(ctx)
+	}
+	for _, s := range m.sources {
+		m.checkDropped(s)
+		if err == nil {
+			m.checkReceived(s)
+		}
 	}
 	return errors.Join(err, m.close())
 }
@@ -95,6 +109,9 @@ type lineMerger struct {
 	events      lineSource // holds only lines
 	caughtUp    bool       // the lines that existed at the start have been reported
 	buf         [MaxLineSize]byte
+
+	ignoreEarlierDrops bool // see OnLoss
+	lastLoss           LossError
 }
 
 func (m *lineMerger) close() error {
@@ -143,17 +160,35 @@ func (m *lineMerger) run(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := m.waitForLogs(ctx, "std"); err != nil {
+		if err := m.waitForLogs(ctx, "std", slices.ContainsFunc(m.sources, m.lacksLogDir)); err != nil {
 			return err
 		}
 	}
+}
+
+// watchesLog reports whether the directory of a source's log must be watched. With Raw, the watch goes
+// as soon as the process has finished, because closing an inotify instance that still holds the only
+// watch of a directory would add 15 ms to the 36 ms of "dewar simplerun echo".
+func (m *lineMerger) watchesLog(s *lineSource) bool {
+	return m.Follow && !(m.Raw && s.process.final)
+}
+
+// lacksLogDir reports whether a source's run is live, and the directory of its logs may be missing.
+func (m *lineMerger) lacksLogDir(s *lineSource) bool {
+	if s.process.hasEnded(s.run.Run) {
+		return false
+	}
+	if s.log != nil {
+		return s.log.emptied
+	}
+	return m.checkHasLogs(s.run.Process) == nil
 }
 
 // refresh reads the journal, which must precede reading the logs, as in Tail. It reports whether
 // the selected processes have all finished.
 func (m *lineMerger) refresh() (done bool, err error) {
 	m.readEntries()
-	done = true
+	done = !m.Raw || m.machine.TaskState.IsTerminal()
 	if m.Events != nil {
 		for _, e := range m.pending {
 			m.events.lines = append(m.events.lines, m.Events(e)...)
@@ -169,6 +204,11 @@ func (m *lineMerger) refresh() (done bool, err error) {
 		}
 		s.drained = false
 		done = done && s.process.final
+		if m.Follow && s.log != nil && !m.watchesLog(s) {
+			if err := m.watch.Remove(s.log.watch); err != nil {
+				return false, err
+			}
+		}
 	}
 	if m.FollowRestart && m.isRestarting() {
 		return false, nil
@@ -196,6 +236,9 @@ func (m *lineMerger) next(ctx context.Context) (*lineSource, error) {
 		}
 		if oldest == nil || (!m.Until.IsZero() && oldest.lines[0].At.After(m.Until)) {
 			return nil, nil
+		}
+		if m.Raw && m.reviveSources(oldest.lines[0].At) {
+			continue
 		}
 		if line := &oldest.lines[0]; !line.At.Before(m.Since) && (m.Match == nil || oldest == &m.events || m.Match(*line)) {
 			return oldest, nil
@@ -275,7 +318,11 @@ func (m *lineMerger) fill(ctx context.Context, s *lineSource) error {
 		if err := s.closeLog(); err != nil {
 			return err
 		}
+		m.checkDropped(s)
+		m.checkReceived(s)
+		m.checkSkipped(s, *next)
 		s.run = *next
+		s.received = 0
 	}
 	return nil
 }
@@ -285,7 +332,10 @@ func (m *lineMerger) fill(ctx context.Context, s *lineSource) error {
 func (m *lineMerger) openLog(s *lineSource) error {
 	resume := s.resume
 	s.resume = nil
-	d, err := safefile.OpenDir(string(m.dir), m.dir.Logs(s.run))
+	status, err := client.ReadStatus(m.dir, s.run)
+	s.undated = err == nil && !status.Times
+	s.ignoreDrops = m.ignoreEarlierDrops && !m.caughtUp && status.LogDropped() > 0
+	log, err := m.openRunLog(s.run, s.stream, m.watchesLog(s)) // its watch is removed with the directory
 	if errors.Is(err, fs.ErrNotExist) {
 		s.gap = s.gap || resume != nil && resume.File != 0
 		return nil
@@ -293,14 +343,7 @@ func (m *lineMerger) openLog(s *lineSource) error {
 	if err != nil {
 		return err
 	}
-	s.log = &logFile{dir: d, stream: s.stream}
-	if m.Follow { // the watch is removed with the directory
-		if _, err := m.watch.Add(fmt.Sprintf("/proc/self/fd/%d", d.Fd()), logEvents|unix.IN_ONLYDIR); err != nil {
-			return err
-		}
-	}
-	status, err := client.ReadStatus(m.dir, s.run)
-	s.undated = err == nil && !status.Times
+	s.log = log
 	if resume != nil && resume.File != 0 {
 		found, err := s.log.openAt(*resume)
 		if found || err != nil {

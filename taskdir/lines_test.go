@@ -133,6 +133,25 @@ func TestLinesFollow(t *testing.T) {
 	}
 }
 
+// A user deletes the current file of a log. The rotated ones are older, and must not be repeated.
+func TestLinesAfterCurrentFileIsDeleted(t *testing.T) {
+	w := twoProcesses(t)
+	id := runID("a", 0)
+	var got []string
+	err := Lines(t.Context(), w.dir, LinesOptions{Processes: []string{"a"}, Streams: []Stream{Stdout}}, func(l Line) error {
+		got = append(got, l.Text)
+		if l.Text != "a 3" {
+			return nil
+		}
+		err := os.Remove(filepath.Join(w.dir.Logs(id), "stdout"))
+		w.logAt(id, "stdout", "a 5\n", 5)
+		return err
+	})
+	if want := []string{"a 1", "a 3", "a 3 too", "a 5", "a 6"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
+
 func TestLinesWhileRunIsPruned(t *testing.T) {
 	w := twoProcesses(t)
 	var got []string

@@ -6,7 +6,10 @@ import (
 	"io/fs"
 	"math"
 	"os"
+	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
@@ -22,6 +25,7 @@ func (r *taskReader) foldLost(request *StopRequest) error {
 	if request != nil {
 		kill = machine.KillRequested{By: request.By, Reason: request.Reason}
 	}
+	kill.Cause.Kind = health.KillOnRequest
 	at := r.containerExit()
 	var next []machine.Record
 	for _, run := range r.machine.Live() {
@@ -63,7 +67,9 @@ func (r *taskReader) unrecordedExit(run task.RunID) machine.Exit {
 	}
 	if err == nil && s.State == protocol.Ended {
 		e.Signals = s.Signals
-		e.Tail = MaskedTail(s, mask.New(client.KnownSecrets(r.dir, 0, run))) // the shim is gone
+		known := logscan.Run{Secrets: mask.New(client.KnownSecrets(r.dir, 0, run))} // the shim is gone
+		stderr := logscan.Log{End: logscan.SplitLines(s.Tail, time.Unix(0, s.EndedWall)), IsCut: len(s.Tail) == protocol.MaxTail}
+		e.Tail = logscan.QuoteRun(known, stderr)[0].Stored()
 		e.At = machine.Instant{Boot: s.EndedBoot, Wall: s.EndedWall}
 	}
 	return e

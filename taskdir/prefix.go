@@ -1,80 +1,39 @@
 package taskdir
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
-	"unicode"
-
-	"github.com/dewarhq/dewar/task"
 )
 
-// A generated ID begins with the name of its task, so the name of a missing task can be a prefix
-// of another task's ID: "shop" is one of shop-db-20270104-101500-k3fd. Scripts may also abbreviate
-// IDs, so only the prefixes that end where a name typically ends count as names.
+// A generated ID begins with the name of its task, so the name of a missing task can be a prefix of
+// another task's ID: "web" is one of webhook-20270104-101500-k3fd. The same goes for IDs that users or
+// frameworks choose, such as pr-1 and pr-12. A command that changes a task or waits for it therefore accepts
+// only a prefix that no task is likely to be called: one that reaches the year in a generated ID.
 
-// prefixKind describes how a query relates to a task whose ID begins with it.
-type prefixKind int
+// isSafePrefix reports whether prefix, with which the task's ID begins, cannot be meant for another task.
+func (r TaskRef) isSafePrefix(prefix string) bool {
+	stem := stemOf(r.ID)
+	if stem == "" {
+		return false
+	}
+	isOwnName := prefix == stem && r.readName() == "" // an unreadable task has its name only in its ID
+	return isOwnName || len(prefix) >= len(stem)+len("-2006")
+}
 
-const (
-	// plainPrefix cannot be mistaken for a name: "shop-", "shop-db-2027", or any prefix of an
-	// ID that Dewar has not generated from the name.
-	plainPrefix prefixKind = iota
-
-	// abbreviation ends before a letter: "sh", or "web" for webhook.
-	abbreviation
-
-	// otherName ends in a letter or digit, before a separator or a digit: "shop" for shop-db,
-	// "pr-1" for pr-12, or "web-2" for web.
-	otherName
-)
-
-// namesIfMistaken returns the sorted names of tasks, whose IDs begin with query, if query is an
-// otherName for all of them. Otherwise it returns nil.
-func namesIfMistaken(query string, tasks []TaskRef) []string {
-	var names []string
+// completions returns, in order, what to write instead of a prefix of the tasks' IDs: a task's name if
+// that begins with the prefix too, and otherwise its ID.
+func completions(prefix string, tasks []TaskRef) []string {
+	var all []string
 	for _, ref := range tasks {
-		if classifyPrefix(query, ref) != otherName {
-			return nil
+		if name := ref.readName(); strings.HasPrefix(name, prefix) {
+			all = append(all, name)
+		} else {
+			all = append(all, ref.ID)
 		}
-		names = append(names, cmp.Or(ref.readName(), ref.ID))
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// classifyPrefix returns the kind of prefix, which must be a proper, nonempty prefix of ref.ID.
-func classifyPrefix(prefix string, ref TaskRef) prefixKind {
-	stem := stemOf(ref.ID)
-	name := ref.readName()
-	switch {
-	case stem == "" || ContainerOf(ref.Dir) != nil:
-		return plainPrefix
-	case name == "" && prefix == stem: // the task's own name, which is known only from its ID
-		return plainPrefix
-	case name != "" && !comesFromName(prefix, stem, name): // a user chose the ID
-		return plainPrefix
-	case len(prefix) >= len(stem)+len("-2006"):
-		return plainPrefix
-	}
-	last := rune(prefix[len(prefix)-1])
-	next := rune(ref.ID[len(prefix)])
-	switch {
-	case !unicode.IsLetter(last) && !unicode.IsDigit(last):
-		return plainPrefix
-	case unicode.IsLetter(next):
-		return abbreviation
-	}
-	return otherName
-}
-
-// comesFromName reports whether the part of an ID's stem that prefix covers is derived from the
-// task's name. The rest may differ, because an ID is generated before variables such as
-// {{task.instance}} are expanded in the name.
-func comesFromName(prefix, stem, name string) bool {
-	nameStem := stemOf(task.NewID(name, time.Time{}, 0))
-	return nameStem == stem || strings.HasPrefix(nameStem, prefix)
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // stemOf returns the stem of a result of task.NewID: the task's name, reduced to the characters

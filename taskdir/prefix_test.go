@@ -30,59 +30,48 @@ func makeNamedTask(t *testing.T, root, id, name string) task.Dir {
 
 func TestLookupByPrefix(t *testing.T) {
 	for _, tt := range []struct {
-		name        string
-		id          string
-		rejected    []string
-		abbreviated []string
-		accepted    []string
+		name       string
+		id         string
+		rejected   []string
+		suggestion string
+		accepted   []string
 	}{
 		{
-			name:        "shop-db",
-			id:          "shop-db" + generatedSuffix,
-			rejected:    []string{"shop", "shop-db-2", "shop-db-202"},
-			abbreviated: []string{"sh", "shop-d"},
-			accepted:    []string{"shop-", "shop-db", "shop-db-", "shop-db-2027", "shop-db-20270104", "shop-db-20270104-101500-k3"},
+			name:       "shop-db",
+			id:         "shop-db" + generatedSuffix,
+			rejected:   []string{"sh", "shop", "shop-", "shop-d"},
+			suggestion: "shop-db",
+			accepted:   []string{"shop-db", "shop-db-2027", "shop-db-20270104", "shop-db-20270104-101500-k3"},
 		},
-		{name: "pr-12", id: "pr-12" + generatedSuffix, rejected: []string{"pr", "pr-1"}, accepted: []string{"pr-"}},
-		{name: "pr-1a", id: "pr-1a" + generatedSuffix, abbreviated: []string{"pr-1"}},
-		{name: "app2", id: "app2" + generatedSuffix, rejected: []string{"app"}},
-		{name: "web", id: "web" + generatedSuffix, rejected: []string{"web-2", "web-20"}},
-		{name: "webhook", id: "webhook" + generatedSuffix, abbreviated: []string{"web"}},
-		{name: "webHook", id: "webHook" + generatedSuffix, abbreviated: []string{"web"}},
-		{name: "shop_db", id: "shop_db" + generatedSuffix, rejected: []string{"shop"}, accepted: []string{"shop_"}},
-		{name: "shop.exec", id: "shop.exec" + generatedSuffix, rejected: []string{"shop"}, accepted: []string{"shop."}},
-		{name: "shop db", id: "shop-db" + generatedSuffix, rejected: []string{"shop", "shop-db"}},
-		{name: "web-0", id: "web---mesos.instance--" + generatedSuffix, rejected: []string{"web"}},
+		{name: "web", id: "web" + generatedSuffix, rejected: []string{"web-", "web-2", "web-202"}, suggestion: "web" + generatedSuffix},
+		{name: "webhook", id: "webhook" + generatedSuffix, rejected: []string{"web"}, suggestion: "webhook"},
+		{name: "shop db", id: "shop-db" + generatedSuffix, rejected: []string{"shop-db"}, suggestion: "shop-db" + generatedSuffix},
 
 		// IDs that a user chose.
-		{name: "shop-db", id: "shop-db-blue", accepted: []string{"sh", "shop", "shop-db-b"}},
-		{name: "shop-db", id: "shop-db-20270104", accepted: []string{"shop", "shop-db-2"}},
-		{name: "backup", id: "nightly-20270104-101500-prod", accepted: []string{"ni", "nightly", "nightly-2"}},
+		{name: "simple", id: "pr-12", rejected: []string{"pr", "pr-", "pr-1"}, suggestion: "pr-12", accepted: []string{"pr-12", "simple"}},
+		{name: "shop-db", id: "shop-db-20270104", rejected: []string{"shop-db-2027"}, suggestion: "shop-db-20270104"},
 	} {
 		t.Run(tt.id, func(t *testing.T) {
 			l := Locations{Root: t.TempDir()}
 			dir := makeNamedTask(t, l.Root, tt.id, tt.name)
-			expect := func(query string, purpose Purpose, want Match) {
+			expect := func(query string, purpose Purpose) {
 				t.Helper()
-				if got, err := l.Lookup(query, purpose); got != want || err != nil {
-					t.Errorf("Lookup(%q, %d) = %+v, %v; want %+v", query, purpose, got, err, want)
+				if got, err := l.Lookup(query, purpose); got != dir || err != nil {
+					t.Errorf("Lookup(%q, %d) = %q, %v; want %s", query, purpose, got, err, dir)
 				}
 			}
-			for _, query := range slices.Concat(tt.rejected, tt.abbreviated, tt.accepted) {
-				expect(query, ToRead, Match{Dir: dir})
+			for _, query := range slices.Concat(tt.rejected, tt.accepted) {
+				expect(query, ToRead)
 			}
 			for _, purpose := range []Purpose{ToWait, ToChange} {
 				for _, query := range tt.accepted {
-					expect(query, purpose, Match{Dir: dir})
-				}
-				for _, query := range tt.abbreviated {
-					expect(query, purpose, Match{Dir: dir, Abbreviated: true})
+					expect(query, purpose)
 				}
 				for _, query := range tt.rejected {
 					got, err := l.Lookup(query, purpose)
-					want := fmt.Sprintf("task %q not found in %s; did you mean %s?", query, l.Root, tt.name)
-					if _, ok := errors.AsType[*NotFoundError](err); !ok || err.Error() != want || got.Dir != "" {
-						t.Errorf("Lookup(%q, %d) = %+v, %v; want the error %s", query, purpose, got, err, want)
+					want := fmt.Sprintf("task %q not found in %s; did you mean %s?", query, l.Root, tt.suggestion)
+					if _, ok := errors.AsType[*NotFoundError](err); !ok || err.Error() != want || got != "" {
+						t.Errorf("Lookup(%q, %d) = %q, %v; want the error %s", query, purpose, got, err, want)
 					}
 				}
 			}
@@ -97,12 +86,13 @@ func TestLookupByPrefixOfSeveralTasks(t *testing.T) {
 	}
 	makeNamedTask(t, l.Root, "shop-db-20270105-090000-aaaa", "shop-db")
 	for query, want := range map[string]string{
-		"shop": "did you mean shop-db, shop-web?",
-		"web":  `2 task IDs start with "web"`, // ruling out web-db must not select webhook
+		"shop":         "did you mean shop-db, shop-web?",
+		"web":          "did you mean web-db, webhook?",
+		"shop-db-2027": `2 task IDs start with "shop-db-2027"`,
 	} {
-		match, err := l.Lookup(query, ToChange)
+		dir, err := l.Lookup(query, ToChange)
 		if err == nil {
-			t.Fatalf("Lookup(%q) selected %s", query, match.Dir)
+			t.Fatalf("Lookup(%q) selected %s", query, dir)
 		}
 		checkContains(t, query, err.Error(), want)
 	}
@@ -115,20 +105,20 @@ func TestLookupByNameOfUnreadableTask(t *testing.T) {
 	if err := os.Truncate(dir.TaskJSON(), 0); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := l.Lookup("shop-db", ToChange); got != (Match{Dir: dir}) || err != nil {
+	if got, err := l.Lookup("shop-db", ToChange); got != dir || err != nil {
 		t.Errorf("Lookup(shop-db) = %+v, %v; want %s", got, err, dir)
 	}
 	_, err := l.Lookup("shop", ToChange)
 	checkContains(t, "shop", fmt.Sprint(err), "not found", "did you mean shop-db"+generatedSuffix)
 }
 
-func TestLookupAcceptsEveryPrefixOfMesosID(t *testing.T) {
+func TestLookupRejectsPrefixOfMesosID(t *testing.T) {
 	l := Locations{Root: t.TempDir(), Mesos: t.TempDir()}
-	id := "shop-db" + generatedSuffix // a framework can choose any ID
-	dir := makeContainer(t, l.Mesos, "executor", "container", fmt.Sprintf(`{"version": 1, "id": %q, "task": {"name": "shop-db"}}`, id))
+	const id = "www-prod-web-12-3k9x"
+	makeContainer(t, l.Mesos, "executor", "container", fmt.Sprintf(`{"version": 1, "id": %q, "task": {"name": "web"}}`, id))
 	for end := 1; end < len(id); end++ {
-		if got, err := l.Lookup(id[:end], ToChange); got != (Match{Dir: dir}) || err != nil {
-			t.Errorf("Lookup(%q) = %+v, %v; want %s", id[:end], got, err, dir)
+		if got, err := l.Lookup(id[:end], ToChange); err == nil {
+			t.Errorf("Lookup(%q) selected %s", id[:end], got)
 		}
 	}
 }

@@ -64,6 +64,15 @@ func readLaunchFile(dir task.Dir) ([]byte, error) {
 	return data, err
 }
 
+// ReadLaunch reads only the task.json of a task.
+func ReadLaunch(dir task.Dir) (task.Launch, error) {
+	data, err := readLaunchFile(dir)
+	if err != nil {
+		return task.Launch{}, err
+	}
+	return task.ReadLaunch(data)
+}
+
 func (r *taskReader) readLaunch() (*task.Launch, error) {
 	data, err := readLaunchFile(r.dir)
 	if err != nil {

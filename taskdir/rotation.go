@@ -25,6 +25,10 @@ type logFile struct {
 	file   *os.File // nil until the file exists
 	off    int64
 
+	openDir func() (*os.File, error) // opens dir by its path; nil if it is never opened again
+	watch   int                      // inotify watch of dir, or 0
+	emptied bool                     // dir had no entries when it was last listed, and may have been deleted
+
 	identified *os.File // the file that id belongs to
 	id         uint64   // see Position.File
 }
@@ -174,8 +178,8 @@ func (l *logFile) openSuccessor(current os.FileInfo) (*os.File, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the log: %w", err)
 		}
-		if linkCount(current) == 0 && len(numbers) > 0 { // deleted: all others are newer
-			f, err := safefile.OpenIn(l.dir, rotatedName(l.stream, slices.Max(numbers)))
+		if linkCount(current) == 0 && len(numbers) > 0 { // after a rotation all others are newer, but not after a user's rm
+			f, err := safefile.OpenIn(l.dir, rotatedName(l.stream, l.oldestSince(numbers, current.ModTime())))
 			if !errors.Is(err, fs.ErrNotExist) {
 				return f, err
 			}
@@ -230,7 +234,7 @@ func (l *logFile) stat(n int) (st unix.Stat_t, err error) {
 // numbers returns the numbers of the log's files in ascending order; 0 is the newest. There are
 // none if the run has been pruned since its directory was opened.
 func (l *logFile) numbers() ([]int, error) {
-	names, err := safefile.Names(l.dir)
+	names, err := l.listDir()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -250,6 +254,33 @@ func (l *logFile) numbers() ([]int, error) {
 	}
 	slices.Sort(numbers)
 	return numbers, nil
+}
+
+// listDir returns the entries of the log's directory. If that was deleted, it continues in the one that
+// the shim has created since.
+func (l *logFile) listDir() ([]string, error) {
+	names, err := safefile.Names(l.dir)
+	isEmpty := len(names) == 0 && (err == nil || errors.Is(err, fs.ErrNotExist))
+	if isEmpty && l.openDir != nil {
+		var current *os.File
+		if current, err = l.openDir(); err == nil {
+			_ = l.dir.Close() // read-only
+			l.dir = current
+			names, err = safefile.Names(l.dir)
+		}
+	}
+	l.emptied = len(names) == 0
+	return names, err
+}
+
+// oldestSince returns the highest of numbers whose file was not last written before t, or 0.
+func (l *logFile) oldestSince(numbers []int, t time.Time) int {
+	for _, n := range slices.Backward(numbers) {
+		if st, err := l.stat(n); err != nil || st.Mtim.Nano() >= t.UnixNano() {
+			return n
+		}
+	}
+	return 0
 }
 
 // linkCount returns the number of hard links to a file.

@@ -1,60 +1,47 @@
 package taskdir
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
+	"errors"
+	"io/fs"
 
 	"github.com/dewarhq/dewar/internal/mask"
-	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/shim/client"
-	"github.com/dewarhq/dewar/shim/protocol"
-	"github.com/dewarhq/dewar/shim/spawn"
 	"github.com/dewarhq/dewar/task"
 )
+
+// SecretsReport is what a host tells the scheduler about the secrets of a task.
+type SecretsReport struct {
+	Outdated []string `json:"outdated,omitempty"` // names of secrets, sorted
+	Error    string   `json:"error,omitempty"`    // why some could not be compared
+}
 
 // OutdatedSecrets returns, by process, the names of the secrets whose files no longer hold the
 // value that its live run was started with. It omits what the caller cannot read, and the tasks of
 // other users, who could make it open any file.
 func (v *View) OutdatedSecrets() map[string][]string {
-	if v.Launch == nil || v.Shim == 0 {
-		return nil
+	outdated, _ := v.CheckSecrets()
+	return outdated
+}
+
+// CheckSecrets is like OutdatedSecrets, but also returns an error if the caller is not allowed to compare the
+// secrets of a run.
+func (v *View) CheckSecrets() (outdated map[string][]string, denied error) {
+	if v.Launch == nil || v.Shim == 0 || !v.Launch.Task.HasSecrets() {
+		return nil, nil
 	}
-	hasSecrets := func(p task.Process) bool { return len(p.Secrets)+len(p.SecretFiles) > 0 }
-	if !slices.ContainsFunc(v.Launch.Task.Processes, hasSecrets) {
-		return nil
-	}
-	outdated := make(map[string][]string)
+	outdated = make(map[string][]string)
 	for _, p := range v.State.Processes {
 		if run := p.Last(); run != nil && run.Live() {
-			if names := v.outdatedSecretsOf(task.RunID{Process: p.Name, Run: run.Run}); len(names) > 0 {
+			names, err := client.OutdatedSecrets(v.Dir, v.Shim, task.RunID{Process: p.Name, Run: run.Run})
+			if errors.Is(err, fs.ErrPermission) { // other errors mean that the run is starting or has just ended
+				denied = err
+			}
+			if len(names) > 0 {
 				outdated[p.Name] = names
 			}
 		}
 	}
-	return outdated
-}
-
-func (v *View) outdatedSecretsOf(id task.RunID) (names []string) {
-	spec, owner, err := client.ReadSpec(v.Dir, id)
-	if err != nil || owner != os.Geteuid() {
-		return nil
-	}
-	secrets := slices.Concat(spec.Secrets, spec.SecretFiles)
-	original, err := client.ReadSecrets(v.Dir, v.Shim, id)
-	if err != nil || len(original) != len(secrets) {
-		return nil
-	}
-	for i, value := range spawn.CurrentSecrets(&spec, original) {
-		if !bytes.Equal(value, original[i]) {
-			_, path, _ := strings.Cut(secrets[i], "=")
-			names = append(names, filepath.Base(path))
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return outdated, denied
 }
 
 // SecretsToMask returns what must not be quoted from the output of a process; see client.KnownSecrets.
@@ -65,13 +52,4 @@ func (v *View) SecretsToMask(process string) mask.Secrets {
 		}
 	}
 	return mask.Secrets{}
-}
-
-// MaskedTail returns the end of stderr in a run's status without the values of secrets, and without the
-// rest of a URL at its start.
-func MaskedTail(s protocol.Status, secrets mask.Secrets) string {
-	if len(s.Tail) < protocol.MaxTail {
-		return secrets.Mask(s.Tail)
-	}
-	return text.RedactFirstWord(secrets.MaskTail(s.Tail))
 }

@@ -1,10 +1,12 @@
 package taskdir
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
@@ -15,6 +17,7 @@ type StopRequest struct {
 	Grace  time.Duration
 	By     string
 	Reason string
+	Cause  health.KillCause // may be zero
 	At     time.Time
 
 	// Shutdown is set if the only reason is a host shutdown, so the task may restart after the
@@ -38,6 +41,8 @@ func ReadStopRequest(dir task.Dir) (*StopRequest, error) {
 			r.By = string(value)
 		case "reason":
 			r.Reason = string(value)
+		case "cause":
+			err = json.Unmarshal(value, &r.Cause)
 		case "shutdown":
 			r.Shutdown = string(value) == "1"
 		}
@@ -59,11 +64,12 @@ func (r *StopRequest) Write(dir task.Dir) error {
 	if r.Shutdown {
 		b = protocol.AppendInt(b, "shutdown", 1)
 	}
+	if r.Cause.Kind != "" {
+		cause, _ := json.Marshal(r.Cause) // strings and booleans always encode
+		b = protocol.AppendField(b, "cause", string(cause))
+	}
 	if err := safefile.Replace(dir.Shutdown(), b, 0o640, safefile.Sync); err != nil {
 		return fmt.Errorf("write the stop request: %w", err)
 	}
 	return nil
 }
-
-// RestartReason is the Reason of the StopRequest with which "dewar restart" begins.
-const RestartReason = "restart requested"

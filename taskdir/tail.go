@@ -7,9 +7,6 @@ import (
 	"io"
 	"io/fs"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -23,11 +20,13 @@ type TailOptions struct {
 	Follow  bool
 	// OnRunStart, if not nil, is called at the start of each run's log.
 	OnRunStart func(task.RunID) error
+	// OnLoss is as in LinesOptions.
+	OnLoss func(*LossError)
 }
 
 // Tail writes the log of a run to w. With Follow, it continues until the selected run has ended
 // or the process will not run again. When ctx is done, it returns the cause. Tail follows log
-// rotation and waits on inotify without polling.
+// rotation.
 func Tail(ctx context.Context, dir task.Dir, o TailOptions, w io.Writer) error {
 	if o.Stream == "" {
 		o.Stream = Stdout
@@ -41,19 +40,17 @@ func Tail(ctx context.Context, dir task.Dir, o TailOptions, w io.Writer) error {
 	return errors.Join(err, t.closeLog(), f.close())
 }
 
-// logEvents are the inotify events in a log directory that indicate new data.
-const logEvents = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_MOVED_TO
-
 // tailer holds the state of a call to Tail.
 type tailer struct {
 	*follower
 	TailOptions
-	out     io.Writer
-	name    string      // the selected process
-	runID   *task.RunID // the run whose log is being read
-	log     *logFile    // nil until the log exists
-	wd      int
-	started bool // the log of at least one run has been opened
+	out         io.Writer
+	name        string      // the selected process
+	runID       *task.RunID // the run whose log is being read
+	log         *logFile    // nil until the log exists
+	started     bool        // the log of at least one run has been opened
+	live        bool        // the run had not ended when it was last read
+	ignoreDrops bool        // see lineSource
 }
 
 func (t *tailer) run(ctx context.Context) error {
@@ -69,7 +66,7 @@ func (t *tailer) run(ctx context.Context) error {
 		if !t.Follow {
 			return t.noLogError()
 		}
-		if err := t.waitForLogs(ctx, string(t.Stream)); err != nil {
+		if err := t.waitForLogs(ctx, string(t.Stream), t.live && (t.log == nil || t.log.emptied)); err != nil {
 			return err
 		}
 	}
@@ -89,6 +86,7 @@ func (t *tailer) step() (done bool, err error) {
 	}
 	for {
 		ended := p.hasEnded(t.runID.Run)
+		t.live = !ended
 		if err := t.copyLog(); err != nil {
 			return false, err
 		}
@@ -112,14 +110,14 @@ func (t *tailer) step() (done bool, err error) {
 // copyLog writes the new data in the current log.
 func (t *tailer) copyLog() error {
 	if t.log == nil {
-		d, err := safefile.OpenDir(string(t.dir), t.dir.Logs(*t.runID))
+		l, err := t.openRunLog(*t.runID, t.Stream, t.Follow)
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := t.startLog(&logFile{dir: d, stream: t.Stream}); err != nil {
+		if err := t.startLog(l); err != nil {
 			return err
 		}
 	}
@@ -128,17 +126,11 @@ func (t *tailer) copyLog() error {
 
 func (t *tailer) startLog(l *logFile) error {
 	t.log = l
-	var err error
-	if t.Follow {
-		t.wd, err = t.watch.Add(fmt.Sprintf("/proc/self/fd/%d", l.dir.Fd()), logEvents|unix.IN_ONLYDIR)
-		if err != nil {
-			return err
-		}
-	}
 	last := -1
 	if !t.started && t.Last != nil {
 		last = *t.Last
 	}
+	t.ignoreDrops = last >= 0 && hasDropped(t.dir, *t.runID)
 	t.started = true
 	if err := l.openTail(last); err != nil {
 		return err
@@ -149,17 +141,17 @@ func (t *tailer) startLog(l *logFile) error {
 	return nil
 }
 
-// closeLog closes the current log.
+// closeLog closes the current log, and reports if the shim has dropped a part of it.
 func (t *tailer) closeLog() error {
-	var err error
-	if t.log != nil {
-		if t.Follow && t.wd != 0 {
-			err = t.watch.Remove(t.wd)
-		}
-		err = errors.Join(err, t.log.close())
+	l := t.log
+	if l == nil {
+		return nil
 	}
-	t.log, t.wd = nil, 0
-	return err
+	t.log = nil
+	if t.OnLoss != nil && !t.ignoreDrops && hasDropped(t.dir, *t.runID) {
+		t.OnLoss(&LossError{RunID: *t.runID, Dropped: true})
+	}
+	return errors.Join(t.watch.Remove(l.watch), l.close())
 }
 
 // noLogError returns an error that explains why there was no log to write. It returns nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -50,7 +51,7 @@ func (r *taskReader) isRestarting() bool {
 		return false
 	}
 	kill := r.machine.Kill
-	return kill != nil && kill.Shutdown && kill.Reason == RestartReason
+	return kill != nil && kill.Shutdown && kill.Why().Kind == health.KillForRestart
 }
 
 // selectProcess returns the name of the selected process.

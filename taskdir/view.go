@@ -150,9 +150,9 @@ func (v *View) health() machine.Health {
 	case v.Finished():
 		return h
 	case v.Quarantine != nil:
-		return h.Unavailable("the state of the task cannot be read")
+		return h.Unavailable(health.TaskUnreadable)
 	case v.Rebooted || v.Stale():
-		return h.Unavailable("the task has no supervisor")
+		return h.Unavailable(health.NoSupervisor)
 	}
 	return h
 }

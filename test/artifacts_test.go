@@ -132,7 +132,14 @@ func TestGCKeepsArtifactsInUse(t *testing.T) {
 			t.Fatalf("gc %q printed %q; stat: %v; want kept %t", flags, output, err, want)
 		}
 	}
+	earlier, otherURL := cached[0][:strings.LastIndexByte(cached[0], '-')], cached[0][:len(cached[0])-16]+strings.Repeat("0", 16)
+	write(t, earlier, "cached by 0.15")
+	write(t, otherURL, "cached for a signed URL that has been replaced")
 	checkKept(true, "--max-size", "1")
+	must(t, os.Remove(earlier))
+	if _, err := os.Stat(otherURL); err == nil {
+		t.Error("gc has kept the entry of another URL")
+	}
 	kill()
 	checkKept(true, "--max-size", "1GB")
 	if got := f.dewar(0, "gc", "--dry-run", "--max-age", "1ms"); !strings.Contains(got, "not used recently") {

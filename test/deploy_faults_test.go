@@ -3,6 +3,7 @@ package test
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -421,14 +422,39 @@ func TestLastingFault(t *testing.T) {
 	})
 }
 
-func TestFollowerNamesInotifyLimit(t *testing.T) {
+// Other programs of the user have taken all inotify instances, or all watches.
+func TestFollowersPollWithoutInotify(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t)
+	script := needs.Program(t, "script")
 	t.Parallel()
-	onPrivateHost(t, func(t *testing.T) {
-		s := newSmallShop(t)
-		s.deploy("old")
-		write(t, "/proc/sys/user/max_inotify_watches", "0")
-		checkContains(t, "the error", s.startJob("logs", "--follow", "shop").finish(111), "fs.inotify.max_user_watches")
-	})
+	for _, limit := range []string{"max_inotify_instances=0", "max_inotify_watches=0", "max_inotify_watches=3"} {
+		t.Run(limit, func(t *testing.T) {
+			t.Parallel()
+			onPrivateHost(t, func(t *testing.T) {
+				name, value, _ := strings.Cut(limit, "=")
+				write(t, "/proc/sys/user/"+name, value)
+				s := newSmallShop(t)
+				file, gate := filepath.Join(s.shared, "report.yaml"), filepath.Join(s.shared, "gate")
+				write(t, file, "{name: report, rlimits: {nofile: 1024}, processes: [{name: report, cmdline: "+
+					"'echo first; until test -e "+gate+"; do sleep 0.05; done; echo last'}]}")
+				followers := []*ciJob{s.startJob("run", "--isolation", "none", "--init", "--logs", file)}
+				followers[0].awaitOutput("first")
+				followers = append(followers, s.startJob("logs", "--follow", "report"), s.startJob("tail", "--follow", "report"))
+				for _, job := range followers {
+					job.awaitOutput("first")
+				}
+				write(t, gate, "")
+				for _, job := range followers {
+					checkContains(t, "the output", job.finish(0), "last\n")
+				}
+
+				onTerminal := exec.Command(script, "-qec", "stty rows 24 cols 80; "+programs.Path(t, "dewar")+" --root "+s.root+" run --isolation none "+file, os.DevNull)
+				onTerminal.Env = append(slices.Clone(s.env), "TERM=xterm")
+				if out, err := onTerminal.CombinedOutput(); err != nil {
+					t.Errorf("on a terminal: %v\n%s", err, out)
+				}
+			})
+		})
+	}
 }

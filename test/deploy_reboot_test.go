@@ -51,7 +51,11 @@ type pausedDeployment struct {
 }
 
 func (s *shop) pauseDeployment(version, step string, flags ...string) *pausedDeployment {
-	args := s.deployArgs(version, append(flags, "--atomic")...)
+	return s.pauseCommand(step, s.deployArgs(version, append(flags, "--atomic")...))
+}
+
+// pauseCommand starts the command of an atomic deployment, and holds it at a step.
+func (s *shop) pauseCommand(step string, args []string) *pausedDeployment {
 	d := &pausedDeployment{shop: s, release: func() {}}
 	if step == afterSuccess {
 		s.startJob(args...).finish(0)
@@ -280,7 +284,7 @@ func TestPowerCutKeepsReportedResults(t *testing.T) {
 	t.Parallel()
 	for name, command := range map[string][]string{
 		"stop":    {"kill", "--no-wait", "shop"},
-		"process": {"stop", "shop", "web"},
+		"process": {"stop", "--no-wait", "shop", "web"},
 		"result":  {"simplerun", "--isolation", "none", "--task-id", "batch", "--", "true"},
 	} {
 		t.Run(name, func(t *testing.T) {

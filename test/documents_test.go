@@ -141,7 +141,7 @@ func TestEveryExampleRuns(t *testing.T) {
 			if !strings.Contains(file, "processes:") || strings.HasPrefix(file, "# Fragment") || strings.HasPrefix(file, "# Requires ") {
 				continue
 			}
-			run := regexp.MustCompile(`dewar (run|job run|job update) (.* )?` + regexp.QuoteMeta(name))
+			run := regexp.MustCompile(`dewar (run|deploy|job run|job update) (.* )?` + regexp.QuoteMeta(name))
 			if name == "" || !run.MatchString(commands) {
 				t.Errorf("%s: no test runs this file, and it starts with neither \"# Fragment\" nor \"# Requires\":\n%s", path, file)
 			}

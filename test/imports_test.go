@@ -29,6 +29,8 @@ var layers = [][]string{
 	{"taskdir"},
 	{"launch", "view"},
 	{"executor", "observer"},
+	{"scheduler/place", "scheduler/wording"},
+	{"internal/scheduler"},
 	{"scheduler"},
 	{"cli"},
 	{"local"},
@@ -39,8 +41,8 @@ var layers = [][]string{
 // restricted lists packages that only some of ours may depend on, directly or indirectly. Both
 // columns are space-separated paths that include everything below them.
 var restricted = []struct{ pkgs, users, reason string }{
-	{"github.com/spf13/cobra", "cli cmd internal/config/describe internal/localctl/localcmd internal/program local/console observer/daemon packaging scheduler/daemon", "only commands parse flags"},
-	{"github.com/charmbracelet", "cli cmd/dewar cmd/dewar-local local/console", "only interactive output needs it"},
+	{"github.com/spf13/cobra", "cli cmd internal/config/describe internal/program local/console observer/daemon packaging scheduler/daemon", "only commands parse flags"},
+	{"charm.land github.com/charmbracelet", "cli cmd/dewar cmd/dewar-local local/console", "only interactive output needs it"},
 	{"github.com/shirou/gopsutil", "cli cmd/dewar cmd/dewar-observer cmd/dewar-scheduler observer scheduler/daemon scheduler/web taskdir/usage view/doctor view/why", "the supervisor and the shim run once per task and must stay small"},
 	{"github.com/opencontainers/runc", "cmd/dewar-container sandbox/container/runtime", "it is large and requires cgo"},
 	{"github.com/google/go-containerregistry", "cmd/dewar-image sandbox/image/pull", "it is large and needed only during a pull"},
@@ -48,7 +50,7 @@ var restricted = []struct{ pkgs, users, reason string }{
 	{"github.com/containerd/cgroups/v3/cgroup1 github.com/containerd/cgroups/v3/cgroup2", "cmd/dewar-local local", "the simulated Mesos must not share its cgroup code with the supervisor"},
 	{"github.com/prometheus", "cmd/dewar-local cmd/dewar-observer cmd/dewar-scheduler local/console observer scheduler", "supervisors write their metrics without a library"},
 	{"github.com/go-zookeeper/zk", "cli cmd executor internal/serverset internal/zk local scheduler", "only service discovery and leader detection use ZooKeeper"},
-	{"github.com/goccy/go-yaml github.com/compose-spec/compose-go", "cli cmd/dewar cmd/dewar-local cmd/dewar-scheduler launch local scheduler task/file", "only programs that read task files need them"},
+	{"github.com/compose-spec/compose-go", "cli cmd/dewar cmd/dewar-local cmd/dewar-scheduler launch local scheduler task/file", "only programs that read task files need it"},
 	{"github.com/miekg/dns", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "only the scheduler serves DNS"},
 	{"github.com/hashicorp go.etcd.io/bbolt", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "only the scheduler has a replicated log"},
 	{"testing", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "programs must not link it, but hashicorp/raft does"},
@@ -59,7 +61,7 @@ var restricted = []struct{ pkgs, users, reason string }{
 
 // pure lists the packages that perform no I/O: time and randomness are arguments, and effects
 // are return values.
-const pure = "task healthcheck/judge supervisor/machine executor/session scheduler/core scheduler/place scheduler/wording internal/cron internal/health internal/logscan local/minimesos/master/machine"
+const pure = "task healthcheck/judge supervisor/machine executor/session internal/scheduler/fsm internal/scheduler/leader internal/scheduler/query internal/scheduler/timing scheduler/place scheduler/wording internal/cron internal/health internal/logscan local/minimesos/master/machine"
 
 // impure lists what a pure package must not import directly. Indirectly, fmt imports os.
 const impure = "os os/exec os/user net net/http syscall golang.org/x/sys/unix log log/slog math/rand math/rand/v2 crypto/rand context sync"
@@ -77,8 +79,9 @@ var forbidden = []struct{ pkg, deps, reason string }{
 	{"supervisor/journal", "encoding/json net os/exec", "it stores records and does not interpret them"},
 	{"supervisor/control", module + "supervisor", "the CLI links this client"},
 	{"scheduler/service", module + "internal/web " + module + "internal/mesosapi", "the service layer is independent of its transports and of Mesos"},
-	{"scheduler/core", module + "scheduler/store " + module + "internal/mesosapi", "the state machine is independent of the log and of Mesos"},
-	{"scheduler/store", module + "internal/mesosapi", "the log is independent of Mesos"},
+	{"internal/scheduler/fsm", module + "internal/scheduler/leader " + module + "internal/scheduler/query " + module + "scheduler/place", "their rules can change in any release, and must not affect the replay of a log"},
+	{"internal/scheduler/leader", module + "scheduler/store " + module + "internal/mesosapi", "the state and the decisions are independent of the log and of Mesos"},
+	{"scheduler/store", module + "internal/mesosapi " + module + "internal/scheduler/leader", "the log is independent of Mesos and of the leader's decisions"},
 	{"local/minimesos/agent", module + "local/minimesos/master", "agents reach the master only through messages"},
 	{"local/minimesos/master", module + "local/minimesos/agent", "the master reaches agents only through messages"},
 }

@@ -1,18 +1,25 @@
 package test
 
 import (
-	"regexp"
+	"io"
 	"strings"
+
+	"github.com/charmbracelet/x/vt"
 
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-// escapeSequence matches what a terminal does not print: colors, and movements of the cursor.
-var escapeSequence = regexp.MustCompile(`\x1b\[[0-9;?]*[A-Za-z]|\r`)
+// renderScreen returns what a terminal with 100 columns and 24 lines shows after output.
+func renderScreen(output string) string {
+	terminal := vt.NewEmulator(100, 24)
+	defer terminal.Close()
+	go io.Copy(io.Discard, terminal) // its replies to queries
+	terminal.WriteString(output)
+	return terminal.String() + "\n"
+}
 
-// runOnTerminal runs the command of a transcript entry on a terminal, waits until its live view has
-// shown each line of the entry, and detaches from it. The view redraws only the lines that change,
-// so their order is not compared.
+// runOnTerminal runs the command of a transcript entry on a terminal, waits until its live view
+// shows each line of the entry, and detaches from it.
 func (s *shell) runOnTerminal(entry string) {
 	s.t.Helper()
 	needs.Program(s.t, "script")
@@ -23,7 +30,7 @@ func (s *shell) runOnTerminal(entry string) {
 	s.runLine("TERM=xterm script --quiet --flush --return --command 'stty cols 100 rows 24; " + command + "' /dev/null <keyboard >screen &")
 	var screen string
 	showsAllLines := func() bool {
-		screen = normalizeOutput(escapeSequence.ReplaceAllString(s.do("cat screen"), ""))
+		screen = normalizeOutput(renderScreen(s.do("cat screen")))
 		for line := range strings.Lines(want) {
 			if !strings.Contains(screen, line) {
 				return false

@@ -209,6 +209,58 @@ func TestStoppedEarlierReleaseCancelsWaitingResume(t *testing.T) {
 	})
 }
 
+// shutDownSideBySide leaves a task of each version waiting to be resumed, and returns their IDs.
+func (s *shop) shutDownSideBySide(versions ...string) (ids []string) {
+	for _, version := range versions {
+		s.dewar(0, "run", slices.DeleteFunc(s.deployArgs(version, "--wait")[1:], func(arg string) bool { return arg == "--replace" })...)
+		ids = append(ids, s.activeID())
+		s.shutDown()
+	}
+	return ids
+}
+
+// One process waits for all tasks, and a stop cancels only the resume of its own.
+func TestWaitingResumesShareOneWorker(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShopWithoutVolume(t)
+		ids := s.shutDownSideBySide("first", "second", "third")
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "--all")
+		s.awaitWaitingResumes(1)
+		s.dewar(111, "stop", ids[1])
+		removeFillers(t, s.root)
+		s.awaitWaitingResumes(0)
+		wait.UntilWithin(t, stepTimeout, "two versions", func() bool { return len(s.runningVersions()) >= 2 })
+		checkEqual(t, "the running versions", "first third", strings.Join(slices.Sorted(slices.Values(s.runningVersions())), " "))
+		checkContains(t, "the stopped task", s.dewar(0, "status", ids[1]), "KILLED")
+	})
+}
+
+// The operator makes space with gc, which must remove the earlier release and keep the service.
+func TestGCKeepsWaitingResume(t *testing.T) {
+	needs.Time(t)
+	needs.Root(t)
+	t.Parallel()
+	onPrivateHost(t, func(t *testing.T) {
+		s := newSmallShop(t)
+		s.deploy("first")
+		earlier := s.active()
+		s.shutDownOld()
+		fillBlocks(t, s.root)
+		s.dewar(111, "resume", "--all")
+		wait.Until(t, "gc to remove the earlier release", func() bool {
+			s.dewar(0, "gc", "--max-size", "1", "--max-age", "1ms")
+			return !exists(string(earlier))
+		})
+		removeFillers(t, s.root)
+		s.awaitWaitingResumes(0)
+		s.expect(true, "old starts", "old serves")
+	})
+}
+
 // Both tasks wait, and the resume of one must not cancel that of the other.
 func TestNamesakesReturnWhenThereIsSpace(t *testing.T) {
 	needs.Time(t)
@@ -216,16 +268,14 @@ func TestNamesakesReturnWhenThereIsSpace(t *testing.T) {
 	t.Parallel()
 	onPrivateHost(t, func(t *testing.T) {
 		s := newSmallShopWithoutVolume(t)
-		s.shutDownOld()
-		s.dewar(0, "run", slices.DeleteFunc(s.deployArgs("new", "--wait")[1:], func(arg string) bool { return arg == "--replace" })...)
-		s.shutDown()
+		ids := s.shutDownSideBySide("old", "new")
 		fillBlocks(t, s.root)
 		s.dewar(111, "resume", "--all")
-		s.awaitWaitingResumes(2)
+		s.awaitWaitingResumes(1)
 		resumer := s.findWaitingResumes()[0]
 		must(t, syscall.Kill(resumer, syscall.SIGSTOP))
 		removeFillers(t, s.root)
-		s.awaitWaitingResumes(1)
+		s.dewar(0, "resume", ids[0])
 		must(t, syscall.Kill(resumer, syscall.SIGCONT))
 		s.awaitWaitingResumes(0)
 		wait.UntilWithin(t, stepTimeout, "both versions", func() bool { return len(s.runningVersions()) == 2 })

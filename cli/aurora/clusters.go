@@ -64,18 +64,18 @@ func findScheduler(name string, env func(string) string) (address string, err er
 
 // readClusters reads a JSON array of clusters, or an object whose values are clusters.
 func readClusters(path string) (clusters []cluster, err error) {
-	text, err := safefile.ReadLimited(path, safefile.MaxConfigSize)
+	text, err := safefile.ReadText(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(text, &clusters); err == nil {
+	if err := json.Unmarshal([]byte(text), &clusters); err == nil {
 		return clusters, nil
 	}
 	var named map[string]cluster
-	if err := json.Unmarshal(text, &named); err != nil {
+	if err := json.Unmarshal([]byte(text), &named); err != nil {
 		return nil, err
 	}
 	for _, c := range named {

@@ -136,10 +136,11 @@ func (p *program) addJobDiff(noun *cobra.Command) {
 func (p *program) addJobInspect(noun *cobra.Command) {
 	var asJSON bool
 	flags := p.addAuroraVerb(noun, "inspect KEY FILE", func(_ context.Context, args arguments) error {
-		specs, err := p.loader.Load(args.rest[0], []string{args.fullKey})
+		selection, err := p.loader.Select(args.rest[0], []string{args.fullKey})
 		if err != nil {
 			return err
 		}
+		specs := selection.Printable
 		if !asJSON {
 			return p.IO.PrintYAML(schedutil.JobFile{Jobs: specs})
 		}

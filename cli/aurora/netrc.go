@@ -20,11 +20,11 @@ func (p *program) newClient() (*client.Client, error) {
 	if err != nil || c.Token != "" || p.Getenv("DEWAR_TOKEN_FILE") != "" || home == "" {
 		return c, err
 	}
-	text, err := safefile.ReadLimited(filepath.Join(home, ".netrc"), safefile.MaxConfigSize)
+	text, err := safefile.ReadText(filepath.Join(home, ".netrc"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		p.IO.Logf("warning: ignoring ~/.netrc: %v", err)
 	}
-	useNetrc(c, parseNetrc(string(text)))
+	useNetrc(c, parseNetrc(text))
 	return c, nil
 }
 
@@ -48,7 +48,7 @@ func useNetrc(c *client.Client, passwords map[string]string) {
 }
 
 var (
-	netrcMacro = regexp.MustCompile(`(?ms)^[ \t]*macdef\s.*?(?:\n\r?\n|\z)`) // ends at an empty line
+	netrcMacro = regexp.MustCompile(`(?ms)^[ \t]*macdef\s.*?(?:\n\n|\z)`) // ends at an empty line
 	netrcToken = regexp.MustCompile(`#.*|"[^"\n]*"|\S+`)
 )
 

@@ -54,7 +54,7 @@ func (p *program) addUpdateStart(noun *cobra.Command) {
 			return err
 		}
 		id := ""
-		if done.Revision != 0 && !done.Unchanged {
+		if !done.Unchanged {
 			id = strconv.Itoa(done.Revision)
 		}
 		return p.waitForUpdates(ctx, args.key, func(string) string { return id }, v1.UpdateRolledForward)

@@ -17,8 +17,8 @@ import (
 // backupSummary is what the CLI reads from a backup. It does not depend on the version of the
 // scheduler, and requires no leader.
 type backupSummary struct {
-	lastEntry time.Time // zero if there was none
-	jobs      int
+	lastEntry time.Time      // zero if there was none
+	revisions map[string]int // the current revision of each job, by its key
 	tasks     int
 	running   map[string]bool // IDs of the tasks that a restore keeps running
 }
@@ -26,8 +26,11 @@ type backupSummary struct {
 // backupLine has the fields of a line that the summary requires. Package store defines the format.
 type backupLine struct {
 	State *struct{ Now time.Time }
-	Job   *struct{}
-	Task  *struct {
+	Job   *struct {
+		Key      string
+		Revision int
+	}
+	Task *struct {
 		ID, Status string
 		KillReason string `json:"doomed"`
 	}
@@ -52,7 +55,7 @@ func summarizeBackup(r io.Reader) (*backupSummary, error) {
 	if string(start) != header {
 		return nil, errors.New("not a Dewar scheduler backup")
 	}
-	summary := &backupSummary{running: map[string]bool{}}
+	summary := &backupSummary{revisions: map[string]int{}, running: map[string]bool{}}
 	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
 	for number := 1; ; number++ {
 		data, err := reader.ReadBytes('\n')
@@ -81,7 +84,7 @@ func (s *backupSummary) add(line *backupLine) {
 	case line.State != nil:
 		s.lastEntry = line.State.Now
 	case line.Job != nil:
-		s.jobs++
+		s.revisions[line.Job.Key] = line.Job.Revision
 	case line.Task != nil:
 		s.tasks++
 		s.running[line.Task.ID] = isRunning(line.Task.Status) && line.Task.KillReason == ""
@@ -89,7 +92,7 @@ func (s *backupSummary) add(line *backupLine) {
 }
 
 func (s *backupSummary) String() string {
-	contents := text.Count(s.jobs, "job") + " and " + text.Count(s.tasks, "task")
+	contents := text.Count(len(s.revisions), "job") + " and " + text.Count(s.tasks, "task")
 	if s.lastEntry.IsZero() {
 		return contents
 	}

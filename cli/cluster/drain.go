@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -40,8 +41,8 @@ After the timeout, all remaining tasks are stopped. No new tasks are placed on t
 until you run "dewar cluster activate" or the --until time is reached.
 
 HOST is a full or short host name, or an agent ID. For a host that is already being
-drained, only the options that you specify are changed. Without HOST, the command lists
-all drains.`,
+drained, only the options that you specify are changed. With --wait, an unknown host is
+an error, and nothing is drained. Without HOST, the command lists all drains.`,
 		Example: "  dewar cluster drain --wait --until 3h --reason upgrade agent1\n  dewar cluster drain",
 		RunE: func(cmd *cobra.Command, hosts []string) (err error) {
 			opts.request.Hosts = hosts
@@ -77,9 +78,18 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 	if len(opts.request.Hosts) == 0 {
 		drains, err = c.ListDrains(ctx)
 	} else {
+		verified := false
+		if opts.wait {
+			if verified, err = requireKnownHosts(ctx, c, opts.request.Hosts); err != nil {
+				return err
+			}
+		}
 		warned = warnPinnedInstances(ctx, c, opts)
 		drains, err = c.DrainHosts(ctx, opts.request)
-		warnUnknownHosts(opts.IO, drains)
+		hasUnknown := warnUnknownHosts(opts.IO, drains)
+		if hasUnknown && verified { // a drain in advance has taken the short name of a host
+			return cmdutil.UsageError(errors.New("cannot wait for the drain of an unknown host; remove that drain, and try again"))
+		}
 	}
 	if err != nil {
 		return err
@@ -101,7 +111,7 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 func warnPinnedInstances(ctx context.Context, c *client.Client, opts *drainOptions) (warned bool) {
 	all, err := c.ListVolumes(ctx, "")
 	if err != nil {
-		return false // the scheduler may be too old for volumes; the drain reports any other problem
+		return false // the drain reports the problem
 	}
 	for _, host := range opts.request.Hosts {
 		if warning := jobs.DrainWarning(host, all.Volumes); warning != "" {
@@ -110,22 +120,6 @@ func warnPinnedInstances(ctx context.Context, c *client.Client, opts *drainOptio
 		}
 	}
 	return warned
-}
-
-// warnUnknownHosts warns about hosts that may be misspelled. The scheduler accepts them, because
-// it does not know hosts that are down or have made no offer.
-func warnUnknownHosts(streams *cmdutil.IOStreams, drains []v1.Drain) {
-	for _, d := range drains {
-		if d.Seen {
-			continue
-		}
-		hint := ""
-		if d.Nearest != "" {
-			hint = "; did you mean " + task.Quote(d.Nearest) + "?"
-		}
-		streams.Logf("warning: host %s is unknown to the scheduler%s", task.Quote(d.Host), hint)
-		streams.Logf(`the drain is recorded anyway; to remove it, run "dewar cluster activate %s"`, d.Host)
-	}
 }
 
 // waitForDrains waits until no tasks remain on the hosts of initial, and returns their final

@@ -4,18 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"os"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
-	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -32,14 +28,14 @@ func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace the scheduler's entire state with a backup",
-		Long:  "Replace the scheduler's entire state with a backup. Running tasks that the backup lacks are killed. On a terminal, the command asks first if the scheduler knows such a task; an empty scheduler knows none.",
+		Long:  "Replace the scheduler's entire state with a backup. Jobs that the backup lacks are removed, and running tasks that it lacks are killed. Unless the scheduler has no jobs, the command lists them and asks for confirmation; without a terminal, it requires --yes.",
 		Args:  cmdutil.RangeArgs(1, 1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.path = args[0]
 			return schedutil.WithExitCode(runRestore(cmd.Context(), opts))
 		},
 	}
-	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "only list the running tasks that the backup lacks")
+	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "only list the jobs and running tasks that the backup lacks")
 	cmd.Flags().BoolVarP(&opts.yes, "yes", "y", false, "do not ask for confirmation")
 	return cmd
 }
@@ -58,24 +54,16 @@ func runRestore(ctx context.Context, opts *restoreOptions) error {
 	if err != nil {
 		return err
 	}
-	if opts.dryRun || (!opts.yes && schedutil.CanPrompt(opts.streams)) {
-		backup, err := summarizeBackup(io.NewSectionReader(f, 0, info.Size()))
-		if err != nil {
-			return schedutil.UsageErrorf("read backup: %w", err)
-		}
-		report, killed, err := previewRestore(ctx, c, backup)
+	if opts.dryRun || !opts.yes {
+		preview, err := previewRestore(ctx, c, opts.path, io.NewSectionReader(f, 0, info.Size()))
 		if err != nil {
 			return err
 		}
-		report = fmt.Sprintf("%s has %s\n%s", task.Quote(opts.path), backup, report)
 		if opts.dryRun {
-			return opts.streams.Printf("%s", report)
+			return opts.streams.Printf("%s", preview)
 		}
-		fmt.Fprint(opts.streams.ErrOut, text.PrintableLines(report))
-		if killed > 0 {
-			if err := schedutil.Prompt(opts.streams, "restore the backup and kill "+text.Count(killed, "task")); err != nil {
-				return err
-			}
+		if err := confirmRestore(opts.streams, preview); err != nil {
+			return err
 		}
 	}
 	status, err := c.Restore(ctx, f, info.Size())
@@ -88,24 +76,15 @@ func runRestore(ctx context.Context, opts *restoreOptions) error {
 	return opts.streams.Printf("restored the scheduler's state from %s\n\n%s", task.Quote(opts.path), jobs.Cluster(status))
 }
 
-// previewRestore describes and counts the running tasks that a restore would kill.
-func previewRestore(ctx context.Context, c *client.Client, backup *backupSummary) (report string, killed int, _ error) {
-	tasks, err := c.ListTasks(ctx, client.TaskFilter{Limit: math.MaxInt32})
-	if err != nil {
-		return "", 0, err
+// confirmRestore prints a preview, and returns an error unless the scheduler is empty or the user confirms it.
+func confirmRestore(streams *cmdutil.IOStreams, preview *restorePreview) error {
+	fmt.Fprint(streams.ErrOut, text.PrintableLines(preview.String()))
+	if preview.currentJobs == 0 {
+		return nil
 	}
-	if len(tasks) == 0 {
-		return "cannot tell which tasks a restore kills, because the scheduler knows no tasks; any that started after the backup are killed\n", 0, nil
+	if !schedutil.CanPrompt(streams) {
+		return schedutil.UsageErrorf("the scheduler has %s, so a restore requires confirmation, but stdin is not a terminal; to %s, use --yes",
+			text.Count(preview.currentJobs, "job"), preview.request())
 	}
-	rows := format.Table{{"INSTANCE", "STATUS", "HOST", "TASK"}}
-	for _, t := range tasks {
-		if isRunning(t.Status) && !backup.running[t.ID] {
-			rows = append(rows, []string{t.Job + "/" + strconv.Itoa(t.Instance), t.Status, t.Host, t.ID})
-			killed++
-		}
-	}
-	if killed == 0 {
-		return "the backup has every running task that the scheduler knows\n", 0, nil
-	}
-	return fmt.Sprintf("a restore kills %s that the backup lacks:\n\n%s", text.Count(killed, "running task"), rows), killed, nil
+	return schedutil.Prompt(streams, preview.request())
 }

@@ -11,7 +11,7 @@ import (
 type change struct {
 	before     *v1.Job // the revision and size to return to; nil if the job is new, or was of another kind
 	wasStopped bool    // the change has started a stopped job
-	revision   int     // that the command has created; 0 if the scheduler is too old to report it
+	revision   int     // that the command has created
 	instances  int     // that the command has deployed
 	isOwn      bool    // this command has made the change, and so needs no record to undo it
 
@@ -60,8 +60,6 @@ func (c *change) isSupersededIn(o *observation) bool {
 		return true
 	case c.before != nil && !c.before.Created.Equal(status.Created): // removed, and created again
 		return true
-	case c.revision == 0:
-		return false
 	case status.Revision > newest, slices.ContainsFunc(status.OtherRevisions, isLater):
 		return true
 	case o.isUpdating():

@@ -18,8 +18,7 @@
 // processes run and pass their checks, if they have any.
 //
 // A rollback thus concerns one update. An undo is this package's own work, with Options.Atomic: it reverts
-// the other jobs that the failed deployment has changed. A later "dewar job revert" does not return to an
-// undone release by default.
+// the other jobs that the failed deployment has changed.
 //
 // # Phases
 //
@@ -53,7 +52,7 @@
 //	readiness.judge        whether a service works
 //	step.judgeProgress     whether a batch job has succeeded
 //	judgeOutcome           whether the release is kept, undone, or left to another attempt
-//	judgeEarlierAttempts   whether it has succeeded or failed before this attempt
+//	judgeEarlierAttempts   whether it was deployed or has failed before this attempt
 //
 // outcome.go lists the exit statuses.
 //
@@ -67,12 +66,12 @@
 //	interrupted in   state at the repetition        the repeated command
 //
 //	phase 1 or 2     as before                      is the same as the first
-//	phase 3          work is left, or a service     continues; a failure undoes the
-//	                 was not ready after it         changes of all attempts
+//	phase 3          work is left to do or to       continues; a failure undoes the
+//	                 join                           changes of all attempts
 //	phase 3          an update is rolling back      only undoes; exit status 1
 //	phase 3          that rollback has ended        continues, and repeats the update
-//	phase 3 or 4     all work was done, with all    is a new deployment; a failure
-//	                 services ready                 undoes only what it changes itself
+//	phase 3 or 4     no work is left                is a new deployment; a failure
+//	                                                undoes only what it changes itself
 //	phase 5          no revert was sent             acts as after phase 3
 //	phase 5          the undo is incomplete, and    only completes it; exit status 1
 //	                 a job is updating
@@ -81,7 +80,6 @@
 //	                                                if a revert fails meanwhile
 //	phase 5          every revert has ended         is a new deployment
 //
-// A command that stops at canaries is like one that is interrupted in phase 3. If their promotion completes
-// the work, the release has succeeded, whatever is deployed later (hasSucceeded). A command with other jobs,
+// A command that stops at canaries is like one that is interrupted in phase 3. A command with other jobs,
 // or more than a day after the last change, is a new deployment, and undoes nothing of the earlier one.
 package clusterdeploy

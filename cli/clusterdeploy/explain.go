@@ -21,7 +21,7 @@ func (e logError) Unwrap() error { return e.error }
 
 // withLog attaches the log of a task to the error of its failure.
 func (s *step) withLog(ctx context.Context, c *client.Client, err error, failed schedutil.FailedTask) error {
-	return logError{error: err, log: failed.QuoteLog(ctx, c, &s.spec.Task, err.Error())}
+	return logError{error: err, log: failed.QuoteLog(ctx, c, err.Error())}
 }
 
 // withCause adds the state of an instance, which may be nil, and the end of its log to an error. It
@@ -32,9 +32,7 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), schedutil.ExplainTimeout)
 	defer cancel()
-	if cause := schedutil.InstanceCause(ctx, c, i.Task.Job, i.Instance); cause != "" {
-		err = fmt.Errorf("%w\ninstance %d: %s", err, i.Instance, cause)
-	}
+	err = schedutil.WithInstanceCause(ctx, c, err, i)
 	failed := schedutil.FailedTask{Job: s.Job, ID: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.Process = i.Health.LastFailure.Process

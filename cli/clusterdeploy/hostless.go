@@ -62,7 +62,7 @@ func (s *step) isUntouched(i *v1.Instance) bool {
 // findHostless returns the instances that other jobs need not wait for, while a majority is ready: those
 // that are pending or unreachable through no fault of the deployment, and those that an update has left
 // running on a draining host.
-func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int) {
+func (s *step) findHostless(status *v1.JobStatus) (hostless []int) {
 	if status.Rolling != "" {
 		return nil
 	}
@@ -71,7 +71,7 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 		switch {
 		case !hasWantedTask(&i), status.Stale.Affects(i.Instance), jobs.CrashLooping(&i):
 			// It is neither ready nor hostless.
-		case jobs.Serves(status, &i):
+		case jobs.Serves(&i):
 			ready++
 			if s.hasSkipped(i.Instance) && isOutdated(status, i.Instance) {
 				hostless = append(hostless, i.Instance)
@@ -80,7 +80,7 @@ func (s *step) findHostless(status *v1.JobStatus, now time.Time) (hostless []int
 			// The release may be the cause, so the instance is awaited now.
 		case i.Task.Status == v1.TaskPartitioned:
 			hostless = append(hostless, i.Instance)
-		case i.Task.Status == v1.TaskPending && statusAge(status, i.Task, now) >= minHostAbsence:
+		case i.Task.Status == v1.TaskPending && statusAge(status, i.Task) >= minHostAbsence:
 			hostless = append(hostless, i.Instance)
 		}
 	}

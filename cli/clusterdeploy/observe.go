@@ -114,13 +114,3 @@ func (o *observation) hasUnknownResult() bool {
 	p := jobs.ComputeProgress(o.status, jobs.Finished, nil)
 	return p.Done() && p.Failed == "" && len(p.Unknown) > 0
 }
-
-// mayBeMixed reports whether the last update may have left instances with another configuration
-// than the job's. The diff of an older scheduler does not show those.
-func (o *observation) mayBeMixed() bool {
-	u := o.update
-	if u == nil || u.Revision < o.status.Revision {
-		return false
-	}
-	return u.Revision > o.status.Revision || u.Status != v1.UpdateRolledForward
-}

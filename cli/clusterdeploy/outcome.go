@@ -84,6 +84,9 @@ func (d *deployment) end(ctx context.Context, err error) error {
 		err = failure
 		outcome = outcomeFailed
 	}
+	if outcome == outcomeFailed && d.keepsEarlierChanges {
+		err = fmt.Errorf("%w\n--atomic keeps the changes of earlier attempts, which had deployed the whole release; to undo them, use \"dewar job revert\"", err)
+	}
 	if outcome == outcomeFailed && d.Atomic && d.hasChanges() {
 		d.announceUndo(err)
 		return errors.Join(err, d.undoAll(ctx))
@@ -150,7 +153,7 @@ func (d *deployment) explainStop(ctx context.Context, err error) error {
 		return fmt.Errorf("interrupted: %s", advice)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("timed out after %v: %s", &d.Timeout, advice)
+		return schedutil.WithCause(fmt.Errorf("timed out after %v: %s", &d.Timeout, advice), d.timeoutCause)
 	}
 	return fmt.Errorf("%w\n%s", err, advice)
 }

@@ -64,7 +64,7 @@ type verdict struct {
 
 	failure string        // why the service has failed, or ""
 	overdue bool          // an instance has missed start_timeout
-	recheck time.Duration // until Progress.Recheck, or else until the last watch ends; 0 if there is neither
+	recheck time.Duration // until the last watch ends; 0 if there is none
 	notice  string        // when a crash loop makes its next attempt; set once for each instance
 }
 
@@ -116,7 +116,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		if r.watched[i.Task.Revision] {
 			watch = time.Duration(config.Watch)
 		}
-		age := statusAge(status, i.Task, now)
+		age := statusAge(status, i.Task)
 		awaitsHost := i.Task.Status == v1.TaskPending && i.Older == nil
 		switch {
 		case a.watchBegan && failuresOf(i)-a.failures > config.MaxPerInstanceFailures:
@@ -127,7 +127,7 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 			v.notice = cmp.Or(v.notice, r.awaitAttempt(i, a, now))
 		case slices.Contains(r.ignored, n):
 			v.Wanted--
-			if jobs.Serves(status, i) {
+			if jobs.Serves(i) {
 				unproven++
 			}
 		case i.Task.Status == v1.TaskKilling && age < maxStopTime: // its successor cannot start yet
@@ -135,12 +135,12 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 		case awaitsHost && r.spec.Everywhere && age < surplusLifetime:
 			surplus++
 			a.hostless = age >= minHostAbsence
-		case !jobs.Serves(status, i):
+		case !jobs.Serves(i):
 			// It is not among v.Reached.
 		case isOutdated(status, n):
 			unproven++
 		case r.watched[i.Task.Revision]:
-			if remaining := a.remainingWatch(i, watch, cmp.Or(status.Time, now)); remaining > 0 {
+			if remaining := a.remainingWatch(i, watch, status.Time); remaining > 0 {
 				v.recheck = max(v.recheck, remaining)
 				unproven++
 			}
@@ -154,7 +154,6 @@ func (r *readiness) judge(status *v1.JobStatus, now time.Time) verdict {
 	if v.recheck > 0 {
 		v.Summary += fmt.Sprintf("; must stay ready for %s (watch)", config.Watch)
 	}
-	v.recheck = cmp.Or(v.Progress.Recheck, v.recheck)
 	awaitsRemoval := v.Reached > 0 && v.Reached+surplus == v.Wanted
 	isLate := now.Sub(r.start)-watch >= time.Duration(config.StartTimeout)
 	v.overdue = isLate && !v.Done() && !awaitsRemoval
@@ -169,9 +168,9 @@ func isOutdated(status *v1.JobStatus, instance int) bool {
 	return slices.ContainsFunc(status.OtherRevisions, func(use v1.RevisionUse) bool { return slices.Contains(use.Instances, instance) })
 }
 
-// statusAge returns how long a task has had its status, by the scheduler's clock if that is known.
-func statusAge(status *v1.JobStatus, t *v1.Task, now time.Time) time.Duration {
-	return cmp.Or(status.Time, now).Sub(cmp.Or(t.StatusSince, t.Since))
+// statusAge returns how long a task has had its status, by the scheduler's clock.
+func statusAge(status *v1.JobStatus, t *v1.Task) time.Duration {
+	return status.Time.Sub(cmp.Or(t.StatusSince, t.Since))
 }
 
 // postpone makes start_timeout begin no earlier than start.
@@ -264,14 +263,14 @@ func describeLastFailure(i *v1.Instance) string {
 
 // remainingStartTime returns how much of start_timeout is left for the instances that are neither ready
 // nor ignored. It returns 0 if the service has a crash loop.
-func remainingStartTime(status *v1.JobStatus, ignored []int, startTimeout time.Duration, now time.Time) (remaining time.Duration) {
+func remainingStartTime(status *v1.JobStatus, ignored []int, startTimeout time.Duration) (remaining time.Duration) {
 	for _, i := range status.Each {
 		switch {
 		case !hasWantedTask(&i), slices.Contains(ignored, i.Instance):
 		case jobs.CrashLooping(&i):
 			return 0
-		case !jobs.Serves(status, &i):
-			remaining = max(remaining, startTimeout-statusAge(status, i.Task, now))
+		case !jobs.Serves(&i):
+			remaining = max(remaining, startTimeout-statusAge(status, i.Task))
 		}
 	}
 	return remaining

@@ -63,12 +63,14 @@ func TestJudge(t *testing.T) {
 			r := readiness{spec: &task.Job{}, watched: map[int]bool{1: test.watched}}
 			r.spec.Everywhere = test.everywhere
 			status := serviceStatus(test.statuses)
+			status.Time = waitStart
 			r.judge(status, waitStart)
 			if test.change != nil {
 				test.change(status)
 			}
 			now := waitStart.Add(test.after)
-			r.ignored = s.findHostless(status, now)
+			status.Time = now
+			r.ignored = s.findHostless(status)
 			v := r.judge(status, now)
 			got := "waiting"
 			switch {

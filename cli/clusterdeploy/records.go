@@ -15,8 +15,9 @@ import (
 
 // An atomic attempt may be killed, and then repeated on another host, which must be able to undo its changes.
 // So the scheduler keeps a record with each revision that such an attempt creates for a service or cron job:
-// a digest of the deployment's jobs, and the job's previous revision and size. The digest covers the selected
-// jobs with their variables and image digests, but not the Options. Records block no request.
+// a digest of the deployment's jobs, the job's previous revision and size, and the jobs that the attempt has yet
+// to deploy. The digest covers the selected jobs with their variables and image digests, but not the Options.
+// Records block no request.
 //
 // For a digest, the scheduler reports at most one change per job:
 //
@@ -48,8 +49,18 @@ func (d *deployment) withRecording(ctx context.Context) context.Context {
 	return client.WithDeployment(ctx, d.digest)
 }
 
-// lacksRecords reports whether an older scheduler, or a proxy that passes on only its routes, has rejected
-// a request about deployments. The permission for it is the one that the check of each step has required.
+// pendingJobs returns the positions of the steps that the attempt has not started, and that require an action.
+func (d *deployment) pendingJobs() (positions []int) {
+	for i, s := range d.steps {
+		if s.State == stateWaiting && s.Action != actionNone {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// lacksRecords reports whether a proxy has rejected a request about deployments. The scheduler does not,
+// because the permission for it is the one that the check of each step has required.
 func lacksRecords(err error) bool {
 	code := client.StatusCode(err)
 	return code == http.StatusForbidden || code == http.StatusNotFound || code == http.StatusMethodNotAllowed
@@ -68,7 +79,7 @@ func (d *deployment) readRecords(ctx context.Context) (*v1.Deployment, error) {
 	return records, err
 }
 
-// adoptChanges reads the scheduler's records again. It does nothing if the scheduler keeps none.
+// adoptChanges reads the scheduler's records again. It does nothing unless the attempt uses them.
 func (d *deployment) adoptChanges(ctx context.Context) error {
 	if !d.isRecorded {
 		return nil

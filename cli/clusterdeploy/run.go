@@ -47,20 +47,25 @@ type deployment struct {
 	client   *client.Client
 	steps    []*step  // in the order of the file
 	fileKeys []string // of all jobs in the file, in its order, even if only some are deployed
-	periodic []string // the processes for which the file specifies min_duration
 
 	began  time.Time // records that were valid then do not expire during the attempt
 	digest string    // identifies the deployment; see records.go
 
-	// isRecorded is set in phase 2 if the attempt is atomic and the scheduler keeps records. The steps
+	// isRecorded is set in phase 2 if the attempt is atomic and can read the records. The steps
 	// then include the changes of other attempts. Otherwise, an attempt knows only its own.
 	isRecorded bool
+
+	// keepsEarlierChanges is set in phase 2 if earlier attempts have made all changes; see historyDeployed.
+	keepsEarlierChanges bool
 
 	// isLastWait is set once only hostless instances are left to wait for; see hostless.go.
 	isLastWait bool
 
 	// hasPrintedCause is set once the beginning of a rollback has been reported with its cause.
 	hasPrintedCause bool
+
+	// timeoutCause is why an update had not finished when --timeout expired, or "".
+	timeoutCause string
 }
 
 // Run makes one attempt at a deployment. Canceling ctx interrupts it. The error carries the exit status
@@ -114,7 +119,6 @@ func (d *deployment) load(ctx context.Context) error {
 		return err
 	}
 	d.fileKeys = selection.FileKeys
-	d.periodic = selection.MinDurationProcesses
 	position := func(j *task.Job) int { return slices.Index(d.fileKeys, client.JobKey(j)) }
 	slices.SortStableFunc(selection.Jobs, func(a, b *task.Job) int { return position(a) - position(b) })
 	seen := map[string]bool{}

@@ -85,14 +85,15 @@ func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*
 		display.Update(0, s.Job, p)
 	}
 	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
+	if errors.Is(err, context.DeadlineExceeded) {
+		d.timeoutCause = wait.Cause(ctx)
+	}
 	return wait.Update, err
 }
 
 // waitForUpdate waits for the update of a service, and returns an error unless it succeeds.
 func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
-	stopReading := d.readOldRuns(ctx, s)
 	u, err := d.followUpdate(ctx, s, s.revision)
-	oldRuns := stopReading()
 	s.rollout = u
 	if err != nil || u == nil {
 		return err
@@ -106,14 +107,10 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 		d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
 	}
 	toleratesFailures := u.Status == v1.UpdateRolledForward || schedutil.AwaitsPromotion(u)
-	if toleratesFailures {
-		d.warnAboutUpdatedTask(ctx, s, oldRuns)
-	}
 	if toleratesFailures || len(u.Failures) == 0 {
 		return err
 	}
 	f := u.Failures[0]
-	d.warnAboutExits(ctx, s, oldRuns, f.Task) // the failure may say only that the task was never ready
 	return s.withLog(ctx, d.client, err, schedutil.FailedTask{Job: s.Job, ID: f.Task, Process: f.Process, StoredStderr: f.Stderr})
 }
 

@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -15,9 +13,6 @@ import (
 func AddJSONFlag(cmd *cobra.Command, value *bool) {
 	cmd.Flags().BoolVar(value, "json", false, "print JSON")
 }
-
-// AddFlagAlias adds alias as another name for the existing flag name; see flags.AddAlias.
-func AddFlagAlias(set *pflag.FlagSet, name, alias string) { flags.AddAlias(set, name, alias) }
 
 var errNegative = errors.New("must not be negative")
 

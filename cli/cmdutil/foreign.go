@@ -9,7 +9,8 @@ import (
 
 const (
 	removeHint    = `use "dewar stop TASK" to stop a task and "dewar rm TASK" to remove it`
-	deployHint    = `use "dewar job run FILE" for a cluster, or "dewar run FILE" for this host`
+	deployHint    = `use "dewar job run FILE" for a cluster, or "dewar deploy FILE" for this host`
+	impliedHint   = "it is not needed: the command always replaces the task atomically, in the background, and waits"
 	removeJobHint = `use "dewar job stop KEY" and then "dewar job rm KEY"`
 	activateHint  = `use "dewar cluster activate HOST"`
 	countHint     = `use "dewar job scale KEY COUNT"`
@@ -23,7 +24,6 @@ var foreignCommands = map[string]string{
 	"cluster uncordon": activateHint,
 	"cluster undrain":  activateHint,
 	"delete":           removeHint,
-	"deploy":           deployHint,
 	"deployment":       `use "dewar update status KEY", "dewar job promote KEY" or "dewar job rollback KEY"`,
 	"down":             removeHint,
 	"drain":            `use "dewar cluster drain HOST"`,
@@ -36,11 +36,16 @@ var foreignCommands = map[string]string{
 	"node":             `use "dewar cluster agents" to list hosts, or "dewar cluster drain HOST"`,
 	"revert":           goBackHint,
 	"rollback":         goBackHint,
-	"up":               `use "dewar run --detach FILE" to start a task, adding --replace if it is already running`,
+	"up":               `use "dewar deploy FILE" to start or update a task`,
 }
 
 // foreignFlags is like foreignCommands, for the flags of one command.
 var foreignFlags = map[string]string{
+	"deploy --atomic":      impliedHint,
+	"deploy --d":           impliedHint,
+	"deploy --detach":      impliedHint,
+	"deploy --replace":     impliedHint,
+	"deploy --wait":        impliedHint,
 	"job history --p":      `use "dewar job revisions --diff KEY"`,
 	"job logs --stderr":    `it is not needed: lines from stderr are included, and marked with "!"`,
 	"job run --detach":     `use "dewar job update FILE", which does not wait`,

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
 	"github.com/dewarhq/dewar/internal/text"
 )
 
 func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
-	parts := []string{"echo", " x", "\x1b]0;title\a", "\nline", "\r", "\x7f", "\u009b", "\u0085", "\u202e", "\u2028", "\\", "é"}
+	parts := []string{"echo", " x", "\x1b]0;title\a", "\nline", "\r", "\x7f", "\u009b", "\u0085", "\u202e", "\u2028", "\\", "é", "\t", "\uffff", "\ufeff", "😀"}
 	rapid.Check(t, func(t *rapid.T) {
 		value := "a" + strings.Join(rapid.SliceOf(rapid.SampledFrom(parts)).Draw(t, "parts"), "")
 		key := strings.ReplaceAll(value, "\n", "")
@@ -31,4 +31,27 @@ func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestYAMLKeepsTypesAndOrder(t *testing.T) {
+	var out strings.Builder
+	value := json.RawMessage(`{"z": ["on", "1:30", "1.10", "null", "a b"], "a": [true, 9007199254740993, null, {}]}`)
+	if err := (&IOStreams{Out: &out}).PrintYAML(value); err != nil {
+		t.Fatal(err)
+	}
+	const want = `z:
+- "on"
+- "1:30"
+- "1.10"
+- "null"
+- a b
+a:
+- true
+- 9007199254740993
+- null
+- {}
+`
+	if out.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &out, want)
+	}
 }

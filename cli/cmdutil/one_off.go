@@ -2,18 +2,29 @@ package cmdutil
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
+	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/internal/stopsignal"
 )
 
 // This file has what "dewar exec --new" and "dewar job exec --new" share.
+
+// CheckOneOffCommand rejects a command that a task cannot store, because JSON would replace its invalid bytes.
+func CheckOneOffCommand(argv []string) error {
+	if slices.ContainsFunc(argv, func(arg string) bool { return !utf8.ValidString(arg) }) {
+		return UsageError(errors.New("with --new, the command must be valid UTF-8"))
+	}
+	return nil
+}
 
 // WarnAboutInput warns if standard input is redirected, for a command that does not get it.
 func (s *IOStreams) WarnAboutInput() {

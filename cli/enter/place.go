@@ -39,6 +39,7 @@ type Place struct {
 	User       string
 	Umask      int
 	NoNewPrivs bool
+	NewKeyring bool     // the command must not have the caller's session keyring
 	Foreign    bool     // directory, umask and environment come from another user and are not trusted
 	Joins      []string // cgroup.procs files
 	Nice       int
@@ -95,16 +96,26 @@ func Find(v *taskdir.View, process string) (Place, error) {
 	if v.Cgroups == nil || !v.Cgroups.Used() {
 		p.shim = cmp.Or(v.Shim, status.Shim)
 	}
-	if p.Isolated {
-		return p, p.loadContainerSetup(v.Dir)
+	if err := p.load(v); err != nil {
+		return Place{}, err
 	}
-	if err := p.loadSpec(v); err != nil {
-		return Place{}, fmt.Errorf("enter %s: %w", id, err)
-	}
-	if err := p.loadProcessAttrs(); err != nil {
-		return Place{}, fmt.Errorf("enter %s: %w", id, err)
-	}
+	p.NewKeyring = p.UID != os.Geteuid() || (v.Launch != nil && v.Launch.Private)
 	return p, nil
+}
+
+// load reads the settings that a command gets from the run.
+func (p *Place) load(v *taskdir.View) error {
+	if p.Isolated {
+		return p.loadContainerSetup(v.Dir)
+	}
+	err := p.loadSpec(v)
+	if err == nil {
+		err = p.loadProcessAttrs()
+	}
+	if err != nil {
+		return fmt.Errorf("enter %s: %w", p.Run, err)
+	}
+	return nil
 }
 
 // runningProcesses returns the names of the processes that are running or starting. Both count

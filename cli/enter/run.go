@@ -137,6 +137,7 @@ func (c *command) startIsolated(args []string, program string) error {
 	argv := append([]string{program, "enter", runDir, "--"}, args...)
 	if c.namespaces != nil { // the step sets the parent-death signal
 		asRoot := Place{Run: c.place.Run, Start: c.place.Start, Env: os.Environ(), Cwd: "/", User: "root", Umask: 0o022}
+		asRoot.NewKeyring = c.place.NewKeyring
 		return c.startStep(asRoot, argv)
 	}
 	c.cmd = exec.Command(argv[0], argv[1:]...)
@@ -146,6 +147,9 @@ func (c *command) startIsolated(args []string, program string) error {
 	}
 	defer closeAll(c.cmd.ExtraFiles)
 	c.cmd.Env = append(os.Environ(), secrets...)
+	if c.place.NewKeyring {
+		proc.JoinNewKeyring() // Execute has locked the thread
+	}
 	return c.start()
 }
 

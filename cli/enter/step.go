@@ -96,6 +96,9 @@ func setCloseOnExecFrom(first int) error {
 // prepare applies the settings that are safe before joining the task's cgroups and switching
 // user.
 func (r *stepRequest) prepare() error {
+	if r.NewKeyring {
+		proc.JoinNewKeyring()
+	}
 	for _, l := range r.Rlimits {
 		if err := l.apply(); err != nil {
 			return err

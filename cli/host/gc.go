@@ -56,7 +56,8 @@ remove incomplete task directories, unused images pulled more than --max-age ago
 artifacts unused for as long. The artifacts of active tasks are kept. Those that no remaining
 task has are also removed if they do not fit into --max-size.
 
-Tasks that are active or in an unknown state, or that still have a shim or supervisor, are kept.
+Tasks that are active, wait to be resumed or are in an unknown state are kept, as are those
+that still have a shim or supervisor.
 Mesos tasks are removed by the agent; this command only stops orphaned ones, and removes
 the cgroups and sockets that killed containers have left.`,
 		Example: `  dewar gc --max-age 7d
@@ -69,9 +70,6 @@ the cgroups and sockets that killed containers have left.`,
 	flags.IntVar(&opts.policy.Count, "max-count", 0, "keep at most `N` finished tasks; 0 means no limit")
 	flags.Var((*cmdutil.Size)(&opts.policy.Size), "max-size", "limit the total size of finished tasks and unused artifacts, not counting images, to `SIZE`, such as 10GB; 0 means no limit")
 	flags.BoolVarP(&opts.dryRun, "dry-run", "n", false, "list what would be removed without removing it")
-	cmdutil.AddFlagAlias(flags, "max-age", "age")
-	cmdutil.AddFlagAlias(flags, "max-count", "count")
-	cmdutil.AddFlagAlias(flags, "max-size", "size")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
@@ -112,7 +110,6 @@ func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.Fi
 		return nil, err
 	}
 	undos, _ := launch.ListUndos(root) // removePartialDirs reports the error
-	bootTime := time.Now().Add(-time.Duration(taskdir.Now().Boot))
 	var finished []launch.FinishedTask
 	for _, v := range views {
 		neededForUndo := slices.ContainsFunc(undos, func(u *launch.Undo) bool { return u.Concerns(v.Dir) })
@@ -125,6 +122,9 @@ func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.Fi
 		if !o.dryRun {
 			o.controller.RemoveCgroups(ctx, v.Dir)
 		}
+		if v.State.EndedByShutdown() {
+			continue // it waits to be resumed
+		}
 		usage, err := disk.Count(ctx, string(v.Dir))
 		switch {
 		case ctx.Err() != nil:
@@ -136,24 +136,20 @@ func (o *gcOptions) finishedTasks(ctx context.Context, root string) ([]launch.Fi
 			o.io.Logf("warning: skipped task %s: %v", v.ID, err)
 			continue
 		}
-		finishedAt := time.Unix(0, v.State.Since.Wall)
-		if v.State.EndedByShutdown() && finishedAt.Before(bootTime) {
-			finishedAt = bootTime // the task is about to be resumed, however long the host was down
-		}
-		finished = append(finished, launch.FinishedTask{ID: v.ID, Ended: finishedAt, Size: usage.Bytes})
+		finished = append(finished, launch.FinishedTask{ID: v.ID, Ended: time.Unix(0, v.State.Since.Wall), Size: usage.Bytes})
 	}
 	return finished, nil
 }
 
 func (o *gcOptions) removeTask(root string, t launch.ExpiredTask, now time.Time) error {
 	if !o.dryRun {
-		err := tasks.RemoveDir(root, t.ID)
+		err := tasks.RemoveExpired(root, t.ID)
 		if locked, ok := errors.AsType[*filelock.HeldError](err); ok {
 			o.io.Debugf("skipped: task %s is in use by process %d", t.ID, locked.Pid)
 			return nil
 		}
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // removed concurrently
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, tasks.ErrAwaitsResume) {
+			return nil // another command has removed or reinstated it meanwhile
 		}
 		if err != nil {
 			return err

@@ -27,7 +27,7 @@ func (o *gcOptions) removeArtifacts(now time.Time, taskBytes int64, removedIDs m
 	var errs []error
 	size := taskBytes
 	for _, a := range cached {
-		lastUse, hasTask := lastUses[a.Digest()]
+		lastUse, hasTask := lastUses[a.Entry()]
 		if !hasTask {
 			size += a.Size
 		}
@@ -49,7 +49,7 @@ func (o *gcOptions) removeArtifacts(now time.Time, taskBytes int64, removedIDs m
 	return errors.Join(errs...)
 }
 
-// lastArtifactUses returns, by digest, when the tasks that remain last used each artifact. A task uses
+// lastArtifactUses returns, by cache entry, when the tasks that remain last used each artifact. A task uses
 // its artifacts until it finishes: its replacement needs them, and by then their URLs may have expired.
 func (o *gcOptions) lastArtifactUses(now time.Time, removedIDs map[string]bool) (map[string]time.Time, error) {
 	views, err := o.finder.List()
@@ -66,8 +66,10 @@ func (o *gcOptions) lastArtifactUses(now time.Time, removedIDs map[string]bool) 
 			used = time.Unix(0, v.State.Since.Wall)
 		}
 		for _, a := range v.Launch.Task.Artifacts {
-			if digest := strings.ToLower(a.SHA256); used.After(lastUses[digest]) {
-				lastUses[digest] = used
+			for _, entry := range []string{image.ArtifactEntry(a), strings.ToLower(a.SHA256)} { // the name that 0.15 gave it
+				if used.After(lastUses[entry]) {
+					lastUses[entry] = used
+				}
 			}
 		}
 	}

@@ -2,6 +2,9 @@
 // waits for a task that "dewar run --detach" has started, and goes back to an earlier task for
 // "dewar start --replace" (go_back.go, restoration.go).
 //
+// "dewar deploy" is an atomic replacement that a comparison with the running task precedes (plan.go,
+// dry_run.go).
+//
 // # Terms
 //
 // The previous task is the one with the new task's name that is active, or else waits to be resumed
@@ -58,17 +61,16 @@
 //
 // From the stop to the start, an error of the host does not end the work: each step is repeated until
 // the error ends (tasks.Controller.Retry). Only the creation of the new task is not, because the previous
-// one is then restored.
+// one is then restored. The worker gives up only on a disk that must be unmounted for a repair.
 //
 // An undo gives the previous task its sandbox and ports back, but not the data that its volumes had. Its
 // steps, such as a migration, run again. One that now fails despite its retries only causes a warning.
 //
 // # Where success is decided
 //
-// Phase 4 fails if the task fails, enters a crash loop or reaches the timeout (tasks.Controller.WaitReady).
-// The task is then stopped, even if there is no previous one. Otherwise trial.judge decides, without I/O.
-// It never rejects a release that has no previous task to return to. Reaching the timeout in the trial only
-// shortens the watch, unless a run has failed or a check keeps failing.
+// Phase 4 fails if the task fails, enters a crash loop or reaches the timeout, or if a check stops a process
+// that has never passed a probe. Otherwise trial.judge decides, without I/O. A task that fails either phase is
+// stopped, even if there is no previous one.
 //
 //	exit status   with Atomic
 //

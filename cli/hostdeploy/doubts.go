@@ -4,12 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // These messages say what makes an accepted release less certain than it looks. They change no result.
@@ -17,7 +16,7 @@ import (
 // reportUnconfirmed names the service processes that no check has confirmed. A check of the task as a
 // whole counts for all of them.
 func (r *Replacement) reportUnconfirmed(v *taskdir.View) {
-	const advice = "add a check, so that --atomic can undo a release that runs but does not serve"
+	const advice = "add a check, so that a deployment can undo a release that runs but does not serve"
 	t := &v.Launch.Task
 	var names []string
 	for _, i := range machine.Services(t) {
@@ -52,54 +51,22 @@ func hasOnlySilentWatchdog(dir task.Dir, p *task.Process, runs []machine.Run) bo
 	})
 }
 
-// reportInterruptedRuns warns about the runs that a check had stopped by the time of a view.
-func (r *Replacement) reportInterruptedRuns(v *taskdir.View) {
-	for _, p := range v.State.Processes {
-		if i := slices.IndexFunc(p.History, func(run machine.Run) bool { return run.StoppedFor() == machine.CauseHealth }); i >= 0 {
-			r.IO.Logf("warning: a check stopped run %d of %s before the task was ready, and may have interrupted work that later runs skip: %s",
-				p.History[i].Run, p.Name, text.Printable(p.History[i].Reason))
+// findDoubts describes the processes of an accepted task whose failure or exit the verdict allows.
+func findDoubts(v *taskdir.View) (doubts []string) {
+	for _, i := range machine.MainProcesses(&v.Launch.Task) {
+		p, def := &v.State.Processes[i], &v.Launch.Task.Processes[i]
+		switch {
+		case p.Retired == machine.RetiredFinished:
+			if slices.ContainsFunc(def.Checks, checkkind.Connects) {
+				doubts = append(doubts, p.Name+" has finished, although it has a network check")
+			}
+		case p.Retired == machine.RetiredFailed:
+			doubts = append(doubts, p.Name+" has failed, but the task's max_failures allows that")
+		case p.Failed > 0 && slices.Contains(v.State.Watch.SideJobs, p.Name):
+			doubts = append(doubts, p.Name+" has failed, but counts as a side job because of its min_duration")
+		case p.HeldBy != "":
+			doubts = append(doubts, p.Name+" was stopped by an operator")
 		}
 	}
-}
-
-// reportToleratedExits warns about the processes whose exits the watch does not count, although they may
-// show a broken release.
-func (r *Replacement) reportToleratedExits(v *taskdir.View) {
-	for i, p := range v.State.Processes {
-		var doubt string
-		switch def := &v.Launch.Task.Processes[i]; {
-		case p.Ephemeral || p.Final:
-		case p.Retired == machine.RetiredFinished && r.Baseline.isSteadyServer(def):
-			doubt = "has finished, although it stayed up in the previous task"
-		case !slices.Contains(r.Periodic, p.Name) && taskview.BeganToExit(r.Baseline.Runs[p.Name], taskview.RunOverviews(&p)):
-			doubt = taskview.KeepsExitingWarning
-		case p.Failed > 0 && r.Baseline.wasCrashLooping(def):
-			doubt = "has failed, but was already in a crash loop in the previous task"
-		case p.Failed > 0 && p.Retired != machine.RetiredFinished && r.Baseline.isSideJob(def):
-			doubt = "has failed, but counts as a periodic job because of its min_duration"
-		}
-		if doubt != "" {
-			r.IO.Logf(`warning: %s %s; see "dewar why %s %s%s"`, p.Name, doubt, v.ID, text.ShellQuote(p.Name), r.Finder.Flags())
-		}
-	}
-}
-
-// reportSkippedExitTest warns if the processes of a task only exit, and nothing but the min_duration of a
-// step has turned off the exit test.
-func (r *Replacement) reportSkippedExitTest(v *taskdir.View) {
-	if len(r.Periodic) == 0 || hasPassedTaskCheck(v) || immediateExits(v) == 0 {
-		return
-	}
-	var names []string
-	for _, p := range v.State.Processes {
-		if p.Final || p.Retired != "" {
-			continue
-		}
-		if slices.Contains(r.Periodic, p.Name) {
-			return
-		}
-		names = append(names, p.Name)
-	}
-	r.IO.Logf(`warning: every run of %s has exited at once; see "dewar logs %s%s"; a server must stay in the foreground, and a periodic process must set min_duration`,
-		strings.Join(names, ", "), v.ID, r.Finder.Flags())
+	return doubts
 }

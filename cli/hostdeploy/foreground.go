@@ -32,7 +32,7 @@ func (d *Deployer) ReplaceInForeground(ctx context.Context, request launch.Reque
 
 // stopForGood stops the previous task, if there is one. If the new task reuses its ID, it also removes it.
 func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *task.Launch) error {
-	dir, err := d.findPrevious(ctx, request.Root, request.ID, &l.Task)
+	dir, err := d.findPrevious(ctx, request.Root, request.ID, l.Task.Name)
 	if err != nil || dir == "" {
 		return err
 	}
@@ -43,7 +43,6 @@ func (d *Deployer) stopForGood(ctx context.Context, request launch.Request, l *t
 	if err := tasks.CheckSpace(v); err != nil {
 		return err
 	}
-	d.warnAboutReusedDigests(v, &l.Task)
 	d.reportChangedPorts(v, l, request.Ports)
 	if deferral, err := launch.DeferResume(dir); err == nil { // it fails for another user's task, as the stop does
 		d.Controller.Turn.Deferral = &deferral

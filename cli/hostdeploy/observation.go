@@ -4,8 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -16,229 +15,112 @@ import (
 type observation struct {
 	at time.Time
 
-	result  machine.TaskState // how the task ends; "" while it is active
-	stopped bool              // a user or a host shutdown has asked it to stop
-	canUndo bool              // there is a previous task to start again
+	result   machine.TaskState // how the task ends; "" while it is active
+	stopped  bool              // a user or a host shutdown has asked it to stop
+	unserved string            // see findUnserved
 
-	ready       bool
-	whyNotReady string
+	ready       bool   // see machine.Watch.ReadyAt
+	step        string // a step that has yet to succeed, or ""
+	foreignPort int    // a named port on which only another program listens, or 0; see listeners.go
 
-	// These concern only processes that are neither ephemeral nor final.
-	failedRuns        int    // in total; see countFailures
-	crashes           int    // failedRuns, not counting exits with status 0
-	allowedFailures   int    // the highest max_failures of a job that has failed; see baseline.mayBeJob
-	crashLoop         string // a process whose last three runs have failed early, or ""
-	hasRestingProcess bool   // see isResting
-	hasFailedSideJob  bool   // it keeps the task from being ready until its retry
-	awaitsRecovery    bool   // a process whose failure counts is not up again
+	// These concern only processes that are not ephemeral, final or side jobs.
+	failures       int    // see machine.Watch.Failures
+	crashLoop      string // a process that is in a crash loop, or ""
+	lastExit       string // describes the latest run that has ended, of a process that runs again
+	exitedWithZero bool   // that run has succeeded
 
-	// awaitsCheck is true while a check may be about to fail a run or the task: its last probe has
-	// failed but it is not unhealthy yet, it is stopping a run, or it has failed the task, whose result
-	// is recorded a moment later.
+	// awaitsCheck is true while a check may be about to end the watch: its last probe has failed but it is
+	// not unhealthy yet, or it has failed the task, whose result is recorded a moment later.
 	awaitsCheck bool
 
-	failingCheck string // a check with an action whose last three probes have failed, or ""
+	failingCheck string // a check whose last three probes have failed, or ""
 	nextProbes   []nextProbe
-
-	unserved       string // see findUnserved
-	immediateExits int    // see immediateExits; 0 if the task is known to work although it exits
 }
 
-func (o observation) hasFailed() bool { return o.result != "" && o.result != machine.Success }
-
-// minServerUptime is how long a run must last not to have exited at once.
-const minServerUptime = time.Second
-
-// observer turns successive views of the new task into observations.
-type observer struct {
-	baseline baseline
-	periodic bool // a process specifies min_duration, which shows that processes may exit
-	timeout  time.Duration
-	canUndo  func() bool
-
-	// Whether a failure counts depends on what else is running, so each is judged once, when it appears.
-	seenFailures map[string]int // by process
-	failedRuns   int            // those that count
-	seenCrashes  map[string]int // the same, without exits with status 0
-	crashes      int
-	lastFailure  string // describes the last one that counts
-}
-
-// observe extracts an observation from a view.
-func (ob *observer) observe(v *taskdir.View) observation {
-	summary := v.Summary()
+// observe extracts an observation from a view. previousSteps names the processes that have succeeded in
+// the previous task.
+func observe(v *taskdir.View, previousSteps []string) observation {
+	watch := &v.State.Watch
+	now := taskdir.Now()
 	o := observation{
 		at:          time.Now(),
 		result:      v.State.Result,
 		stopped:     v.State.Kill != nil,
-		canUndo:     ob.canUndo(),
-		ready:       summary.Ready,
-		whyNotReady: summary.Reason,
+		ready:       !v.Stale() && now.Boot >= watch.ReadyAt,
+		step:        watch.AwaitedStep(previousSteps),
+		failures:    watch.Failures,
 		awaitsCheck: v.State.Unhealthy != nil,
+	}
+	if v.State.ResultDependsOnFinals { // neither the watch nor the task has passed yet
+		o.result = ""
+		o.awaitsCheck = true
+	}
+	if o.result == machine.Success {
+		o.unserved = findUnserved(v)
 	}
 	if check := v.Launch.Task.Check; check != nil {
 		o.addChecks("", []task.Check{*check}, v.State.Checks)
 	}
+	var lastExitAt int64
 	for i := range v.State.Processes {
-		if p := &v.State.Processes[i]; !p.Ephemeral && !p.Final {
-			ob.observeProcess(&o, v, p, &v.Launch.Task.Processes[i])
+		p, def := &v.State.Processes[i], &v.Launch.Task.Processes[i]
+		if p.Ephemeral || p.Final || slices.Contains(watch.SideJobs, p.Name) {
+			continue
 		}
-	}
-	o.failedRuns = ob.failedRuns
-	o.crashes = ob.crashes
-	if v.State.Result == machine.Success {
-		o.unserved = findUnserved(v)
-	} else if !ob.periodic && !hasPassedTaskCheck(v) {
-		o.immediateExits = immediateExits(v)
+		if run := p.Last(); run != nil && run.Live() {
+			o.addChecks(p.Name, def.Checks, run.Checks)
+		}
+		if o.crashLoop == "" && v.Health.InCrashLoop(p.Name, now.Boot) {
+			o.crashLoop = p.Name
+		}
+		run := taskview.LastExitedRun(p)
+		if run != nil && (run.State == machine.RunFailed || def.StayUp) && run.Ended.Boot > lastExitAt {
+			lastExitAt = run.Ended.Boot
+			o.lastExit = taskview.DescribeRun(v, p.Name, run)
+			o.exitedWithZero = run.State == machine.RunSuccess
+		}
 	}
 	return o
 }
 
-// observeProcess adds the facts about one process to o.
-func (ob *observer) observeProcess(o *observation, v *taskdir.View, p *machine.ProcessState, def *task.Process) {
-	othersRun := slices.ContainsFunc(v.State.Processes, func(other machine.ProcessState) bool {
-		return other.Name != p.Name && !other.Ephemeral && other.State == machine.Running
-	})
-	if ob.isResting(p, othersRun) {
-		o.hasRestingProcess = true
-	}
-	if run := p.Last(); run != nil && run.Live() {
-		o.addChecks(p.Name, def.Checks, run.Checks)
-		o.awaitsCheck = o.awaitsCheck || run.Unhealthy != nil
-	}
-
-	failures := ob.countFailures(p, def)
-	newFailures := failures - ob.seenFailures[p.Name]
-	ob.seenFailures[p.Name] = failures
-	newCrashes := p.Failed - ob.seenCrashes[p.Name]
-	ob.seenCrashes[p.Name] = p.Failed
-	isSideJob := ob.baseline.isSideJob(def) && othersRun
-	if last := p.Last(); isSideJob && last != nil && last.State == machine.RunFailed {
-		o.hasFailedSideJob = true
-	}
-	if isSideJob || ob.baseline.wasCrashLooping(def) {
-		return // see reportToleratedExits
-	}
-	ob.crashes += newCrashes
-	if failures > 0 && !hasRecovered(p) {
-		o.awaitsRecovery = true
-	}
-	if newFailures > 0 {
-		ob.failedRuns += newFailures
-		ob.lastFailure = taskview.DescribeRun(v, p.Name, taskview.LastExitedRun(p))
-	}
-	if failures > 0 && ob.baseline.mayBeJob(def) {
-		o.allowedFailures = max(o.allowedFailures, def.MaxFailures)
-	}
-	if o.crashLoop == "" && v.Health.InCrashLoop(p.Name, taskdir.Now().Boot) {
-		o.crashLoop = p.Name
-	}
-}
-
-// countFailures returns how many runs of a process have failed, or were stopped by a check. For a server
-// that should never exit, status 0 is a failure too, because some give up that way.
-func (ob *observer) countFailures(p *machine.ProcessState, def *task.Process) int {
-	if def.Daemon && !ob.periodic && ob.baseline.isSteadyServer(def) {
-		return p.Failed + countSuccesses(p)
-	}
-	return p.Failed
-}
-
-// isResting reports whether a process is meant to stay down for so long that a watch must not wait for
-// the task to be ready again. Either an operator has stopped it, or it has no check, the task runs on
-// without it, and it has no retry within a timeout.
-func (ob *observer) isResting(p *machine.ProcessState, othersRun bool) bool {
-	switch {
-	case p.HeldBy != "":
-		return true
-	case len(p.Checks) > 0 || !othersRun:
-		return false
-	case p.Retired == machine.RetiredFailed:
-		return true
-	}
-	last := p.Last()
-	if last == nil || last.State != machine.RunFailed {
-		return false
-	}
-	return time.Duration(p.NextStart-last.Ended.Boot) > ob.timeout
-}
-
-// hasRecovered reports whether a process that has had a failure has since succeeded, or is up again.
-func hasRecovered(p *machine.ProcessState) bool {
-	last := p.Last()
-	switch {
-	case p.Retired == machine.RetiredFinished:
-		return true
-	case len(p.Checks) > 0:
-		return last.Live() && hasPassedChecks(*last)
-	case last.Live():
-		return uptime(*last) >= time.Duration(machine.RecoveryUptime)
-	}
-	return last.State == machine.RunSuccess
-}
-
-// findPeriodic returns the processes for which a request specifies min_duration.
-func findPeriodic(request launch.Request) []string {
-	if request.File == nil {
-		return nil
-	}
-	contents, err := request.File.Only(request.Task).Check(request.Bindings)
-	if err != nil {
-		return nil // launch.Prepare has reported it
-	}
-	return contents.MinDurationProcesses
-}
-
-// findUnserved returns a service process of a successful task that has checks and never passed them,
-// or "".
+// findUnserved returns a server of a successful task that has never passed its checks, or "". Only a network
+// or readiness check marks a server, because a batch process may finish before its first probe.
 func findUnserved(v *taskdir.View) string {
+	marksServer := func(c task.Check) bool { return checkkind.Connects(c) || c.Role == task.Readiness }
+	wasHealthy := func(run machine.Run) bool { return run.Healthy != machine.Instant{} }
 	for _, i := range machine.Services(&v.Launch.Task) {
-		def := v.Launch.Task.Processes[i]
-		if len(def.Checks) > 0 && !slices.ContainsFunc(v.State.Processes[i].History, hasPassedChecks) {
+		def := &v.Launch.Task.Processes[i]
+		if slices.ContainsFunc(def.Checks, marksServer) && !slices.ContainsFunc(v.State.Processes[i].History, wasHealthy) {
 			return def.Name
 		}
 	}
 	return ""
 }
 
-func hasPassedTaskCheck(v *taskdir.View) bool {
-	return slices.ContainsFunc(v.State.Checks, func(c machine.CheckState) bool { return c.Counts.OK > 0 })
-}
-
-func hasPassedChecks(run machine.Run) bool { return run.Healthy != machine.Instant{} }
-
-// immediateExits returns how often in a row every unfinished process has exited at once with status 0.
-// The result is at least 1 while that is undecided, and 0 as soon as one of them has stayed up or
-// has passed its checks.
-func immediateExits(v *taskdir.View) int {
-	fewest := maxImmediateExits
-	anyExited := false
+// findStoppedBeforeSuccess returns a process that a check has stopped although it has never passed a probe,
+// or "". Its next run would take as long to fail, and the service is down meanwhile.
+func findStoppedBeforeSuccess(v *taskdir.View) string {
+	hasPassed := func(c machine.CheckState) bool { return c.Counts.OK > 0 }
 	for _, p := range v.State.Processes {
-		if p.Final || p.Retired != "" {
+		if p.Ephemeral || p.Final {
 			continue
 		}
-		exits := 0
 		for _, run := range p.History {
-			if hasPassedChecks(run) || uptime(run) >= minServerUptime {
-				return 0
+			if slices.ContainsFunc(run.Checks, hasPassed) {
+				break
 			}
-			if run.State == machine.RunSuccess {
-				exits++
+			if run.State == machine.RunFailed && run.StoppedFor() == machine.CauseHealth {
+				return p.Name
 			}
 		}
-		fewest = min(fewest, exits)
-		anyExited = anyExited || exits > 0
 	}
-	if !anyExited {
-		return 0
-	}
-	return max(1, fewest)
+	return ""
 }
 
-// uptime is like taskview.Uptime, but returns 0 for a run whose exit is not recorded yet.
-func uptime(run machine.Run) time.Duration {
-	if run.Live() && !proc.Alive(run.Pid, uint64(run.Start)) {
-		return 0
+// succeededProcesses names the processes of a task that have finished successfully.
+func succeededProcesses(v *taskdir.View) (names []string) {
+	for _, p := range v.State.FinishedSteps() {
+		names = append(names, p.Name)
 	}
-	return taskview.Uptime(run)
+	return names
 }

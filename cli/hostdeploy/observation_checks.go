@@ -38,9 +38,6 @@ func (o *observation) addChecks(process string, checks []task.Check, states []ma
 				maxDelay: time.Duration(check.Interval/task.JitterDivisor+check.Timeout) + maxRecordDelay,
 			})
 		}
-		if check.Action == task.NoAction {
-			continue
-		}
 		if hasBegunToFail(state) {
 			o.awaitsCheck = true
 		}

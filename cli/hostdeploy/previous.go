@@ -16,7 +16,6 @@ import (
 	"github.com/dewarhq/dewar/sandbox/cgroup/scope"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // choosePrevious records in r which task is to be replaced, and everything about it that the stop would
@@ -24,7 +23,7 @@ import (
 // deployment could not start it again.
 func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request launch.Request, l *task.Launch) (err error) {
 	name := l.Task.Name
-	r.Previous, err = d.findPrevious(ctx, request.Root, request.ID, &l.Task)
+	r.Previous, err = d.findPrevious(ctx, request.Root, request.ID, name)
 	if err != nil || r.Previous == "" {
 		return err
 	}
@@ -32,32 +31,35 @@ func (d *Deployer) choosePrevious(ctx context.Context, r *Replacement, request l
 	if err != nil {
 		return err
 	}
-	d.warnAboutReusedDigests(v, &l.Task)
 	if v.Finished() && !v.State.EndedByShutdown() {
 		return nil // only its ID is reused
 	}
-	if err := tasks.CheckSpace(v); err != nil {
+	if err := d.checkReplaceable(v); err != nil {
 		return err
-	}
-	ownerErr := launch.CheckOwner(v.Dir)
-	if ownerErr != nil && d.Atomic {
-		return fmt.Errorf("nothing was stopped, because --atomic could not start the old task again: %w", ownerErr)
 	}
 	r.PreviousName = name
 	if v.Launch != nil {
 		r.PreviousName = v.Launch.Task.Name
 	}
-	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && ownerErr == nil
+	r.Restorable = !isStoppedForGood(v) && v.Quarantine == nil && launch.CheckOwner(v.Dir) == nil
 	r.Handover = launch.HandoverFrom(request.Root, v)
-	r.Baseline = newBaseline(v)
+	r.PreviousSteps = succeededProcesses(v)
 	if r.Restorable && !r.ReusesID {
 		r.PreviousID = v.ID
 	}
-	if err := tasks.CheckOutside(v); err != nil {
-		return err
-	}
 	d.reportChangedPorts(v, l, request.Ports)
 	return nil
+}
+
+// checkReplaceable returns the errors that choosePrevious lists.
+func (d *Deployer) checkReplaceable(v *taskdir.View) error {
+	if err := tasks.CheckSpace(v); err != nil {
+		return err
+	}
+	if err := launch.CheckOwner(v.Dir); err != nil && d.Atomic {
+		return fmt.Errorf("nothing was stopped, because an undo could not start the old task again: %w", err)
+	}
+	return tasks.CheckOutside(v)
 }
 
 // isStoppedForGood reports whether something other than a host shutdown has asked a task to stop.
@@ -68,11 +70,10 @@ func isStoppedForGood(v *taskdir.View) bool {
 	return v.StopRequest != nil && !v.StopRequest.Shutdown
 }
 
-// findPrevious returns the task with the given ID or, if id is empty, the task with the name of next that
+// findPrevious returns the task with the given ID or, if id is empty, the task with the given name that
 // is active or else waits to be resumed. If there is none, it returns "" and reports on the last task of
 // that name.
-func (d *Deployer) findPrevious(ctx context.Context, root, id string, next *task.Task) (task.Dir, error) {
-	name := next.Name
+func (d *Deployer) findPrevious(ctx context.Context, root, id, name string) (task.Dir, error) {
 	if isHostStopping(ctx) {
 		return "", cmdutil.ConflictError(errors.New("the host is shutting down, so nothing was replaced; deploy again after the boot"))
 	}
@@ -103,22 +104,8 @@ func (d *Deployer) findPrevious(ctx context.Context, root, id string, next *task
 	if newest == "" {
 		return "", err
 	}
-	if v, err := tasks.Read(newest); err == nil { // it may belong to another user
-		d.warnAboutReusedDigests(v, next)
-	}
 	d.printOldSandbox(newest)
 	return "", err
-}
-
-// warnAboutReusedDigests warns about the artifacts of next that have a new URL, but a sha256 of the
-// previous task.
-func (d *Deployer) warnAboutReusedDigests(previous *taskdir.View, next *task.Task) {
-	if previous.Launch == nil {
-		return
-	}
-	for _, warning := range taskview.ReusedDigestWarnings(previous.Launch.Task.Artifacts, next.Artifacts) {
-		d.IO.Logf("warning: %s", warning)
-	}
 }
 
 func isHostStopping(ctx context.Context) bool {

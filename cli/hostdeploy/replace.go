@@ -29,17 +29,17 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 		Ports:      request.Ports,
 		ReusesID:   request.ID != "",
 	}
-	if d.Atomic {
-		r.Periodic = findPeriodic(request)
-	}
 	var locks []*os.File
 	var err error
-	r.Staged, err = launch.StageDir(request.Root, l.ID, func(staged task.Dir) (err error) {
+	r.Staged, err = launch.StageDir(request.Root, &l, func(staged task.Dir) (err error) {
 		if err := d.Images.PopulateSandbox(ctx, staged, l); err != nil {
 			return err
 		}
 		locks, err = d.lockNames(request, l.Task.Name)
 		if err != nil {
+			return err
+		}
+		if err := d.checkPlan(ctx, request); err != nil {
 			return err
 		}
 		r.Launch, err = l.Encode()
@@ -49,6 +49,7 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 		return d.choosePrevious(ctx, r, request, &l)
 	})
 	if err != nil {
+		closeLocks(locks)
 		return err
 	}
 	if r.PreviousID != "" {
@@ -57,6 +58,7 @@ func (d *Deployer) Replace(ctx context.Context, request launch.Request, l task.L
 	defer r.reportInterrupt("the deployment")()
 	result := &r.result
 	err = worker.Call(d.IO, ReplaceOperation, r, result, locks...)
+	d.recordResult(r, &l)
 	if result.Restored && d.Atomic {
 		err = d.reportUndo(ctx, r, err)
 	}

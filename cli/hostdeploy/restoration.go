@@ -116,7 +116,7 @@ func (r *Restoration) startTarget(ctx context.Context) error {
 	if v, err := tasks.Read(r.Target); err == nil && v.Launch != nil { // otherwise restore fails
 		r.result.OccupiedPorts = why.OccupiedPorts(r.Target, v.Launch)
 	}
-	if err := restore(ctx, r.controller, target, nil, r.reason(), r.heldMarks()...); err != nil {
+	if err := restore(ctx, r.controller, target, nil, r.reason(), "", r.heldMarks()...); err != nil {
 		return err
 	}
 	return r.controller.Retry(ctx, func() error { return r.startHeldProcesses(ctx) })

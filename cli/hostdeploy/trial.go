@@ -5,71 +5,41 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 )
 
-// Readiness describes one instant. A worker that crashes after three seconds is ready until then,
-// and so is a server that prints its usage and is due to run again. With --atomic, a task that has
-// become ready (or has succeeded) is therefore on trial. It must pass two tests, side by side:
+// Readiness describes one instant: a worker that crashes after three seconds is ready until then. So a task
+// that has become ready is on trial. It is accepted once its steps have succeeded, and it has then stayed
+// ready for the watch.
 //
-//   - The watch test: one of up to three watches must pass. A watch is a period that passes if no
-//     run fails in it. The next one begins when the task is ready again, so a single crash does
-//     not undo a release.
-//   - The exit test: its servers must not merely exit with status 0.
+// The watch starts over after each interruption, so that a single crash or a failed probe does not undo a
+// release. The trial fails as soon as waiting is pointless, and otherwise at the deadline.
 //
-// This file decides, without I/O or a clock. observation.go provides the facts.
-//
-// The rules are frozen. Some healthy and broken releases look the same, so a stricter rule would undo
-// healthy ones. Users decide those cases with their own tests, and go back (go_back.go).
+// This file decides, without I/O or a clock. observation.go provides the facts, and package machine defines
+// "step", "up" and "ready", also for the updates of jobs.
 
 const (
 	// DefaultWatch is the default length of a watch.
 	DefaultWatch = 10 * time.Second
 
-	// maxFailedWatches is the number of failed watches at which the test fails, unless a job has more
-	// retries.
+	// maxFailedWatches is the number of watches with a failure at which a release is rejected.
 	maxFailedWatches = 3
-
-	// maxImmediateExits is the number of immediate exits at which a process keeps exiting.
-	maxImmediateExits = 3
 )
 
 // trial judges the new task of an atomic deployment.
 type trial struct {
 	id          string        // of the task, for messages
-	watchLength time.Duration // 0 passes the watch at once
+	watchLength time.Duration // 0 accepts a ready task as soon as its steps have succeeded
 	deadline    time.Time     // when --timeout expires
 
-	// replacesServer is true if the previous task was a server that stayed up; see isServing. Only
-	// then does a failed exit test reject the release, because a poller fails that test too.
-	replacesServer bool
+	watchEnd      time.Time // when the current watch passes; zero while there is none
+	watches       int       // how many have begun
+	failedWatches int       // how many of those a failure has ended or followed
+	hasFailure    bool      // the latest watch is among the failedWatches
+	failures      int       // observation.failures as of the last observation
 
-	// watchEnd is when the current watch passes. It is zero after a failed watch, until the next one
-	// begins.
-	watchEnd       time.Time
-	failedWatches  int
-	failedRuns     int // as of the last observation
-	earlierCrashes int // before the first watch
-
-	// The results so far. A test that has a result is not repeated.
-	watchTest, exitTest testResult
-}
-
-// testResult is the result of one test. The zero value means that there is none yet.
-type testResult struct {
-	done    bool
-	failed  bool
-	message string // why it has failed, or a warning about a pass
-}
-
-var passed = testResult{done: true}
-
-func passedWith(format string, args ...any) testResult {
-	return testResult{done: true, message: fmt.Sprintf(format, args...)}
-}
-
-func failedWith(format string, args ...any) testResult {
-	return testResult{done: true, failed: true, message: fmt.Sprintf(format, args...)}
+	rejection *rejectionError // set with the verdict rejected
 }
 
 // verdict is what becomes of a release.
@@ -77,77 +47,62 @@ type verdict int
 
 const (
 	undecided verdict = iota
-	accepted          // the task stays, and the messages of both tests are warnings
-	rejected          // the deployment is undone
-	abandoned         // another command has stopped the task, so nothing is undone
+	accepted
+	rejected  // the new task is stopped, and the previous one is started again
+	abandoned // another command has stopped the task, so nothing is undone
 )
-
-// begin starts the first watch. Runs that have failed before do not count.
-func (t *trial) begin(o observation) {
-	t.watchEnd = o.at.Add(t.watchLength)
-	t.failedRuns = o.failedRuns
-	t.earlierCrashes = o.crashes
-}
 
 // judge takes the next observation into account, and returns the verdict. From the deadline on, that
 // is never undecided.
 func (t *trial) judge(o observation) verdict {
-	if o.stopped {
-		return abandoned
-	}
-	if !t.exitTest.done {
-		t.exitTest = t.testExits(o)
-	}
-	if o.hasFailed() { // also after the watch, while the exit test is open
-		t.watchTest = failedWith("task %s is %s", t.id, o.result)
-	}
-	if !t.watchTest.done {
-		t.watchTest = t.continueWatch(o)
-	}
+	hasNewFailure := o.failures > t.failures
+	t.updateWatch(o)
 	switch {
-	case t.exitTest.failed && t.replacesServer && o.canUndo:
-		return rejected
-	case t.watchTest.failed && o.canUndo:
-		return rejected
-	case t.watchTest.failed: // nothing better could run, and the task may yet recover
+	case o.stopped:
+		return abandoned
+	case o.unserved != "":
+		return t.reject("a server must stay in the foreground", "task %s finished before %s passed its check", t.id, o.unserved)
+	case o.result == machine.Success:
 		return accepted
-	case t.watchTest.done && t.exitTest.done:
+	case o.result != "":
+		return t.rejectInWatch(crashAdvice, "task %s is %s", t.id, o.result)
+	case o.foreignPort != 0 && (hasNewFailure || t.isOverdue(o)):
+		return t.reject(portAdvice, "another program listens on port %d instead of task %s", o.foreignPort, t.id)
+	case o.crashLoop != "":
+		return t.rejectInWatch(adviseOn(o), "%s of task %s is in a crash loop", o.crashLoop, t.id)
+	case t.failedWatches >= maxFailedWatches:
+		return t.rejectInWatch(adviseOn(o), "task %s failed in %d watches", t.id, t.failedWatches)
+	case t.isWatchOver(o):
 		return accepted
+	case t.isOverdue(o):
+		return t.judgeAtDeadline(o)
 	}
 	return undecided
 }
 
-// continueWatch counts only failed runs. A watch passes although a readiness check fails, or an
-// operator stops a process.
-func (t *trial) continueWatch(o observation) testResult {
-	if o.result == machine.Success {
-		return passed
-	}
-	if o.failedRuns > t.failedRuns && t.isWatching() {
-		t.failedWatches++
+// updateWatch ends the current watch if the task has had a failure or is not ready, and begins one if it can.
+func (t *trial) updateWatch(o observation) {
+	if o.failures > t.failures {
 		t.watchEnd = time.Time{}
+		if !t.hasFailure { // processes that fail together are one incident
+			t.failedWatches++
+		}
+		t.hasFailure = true
 	}
-	t.failedRuns = o.failedRuns
+	t.failures = o.failures
 	switch {
-	case o.crashLoop != "":
-		return failedWith("%s of task %s is in a crash loop", o.crashLoop, t.id)
-	case t.failedWatches >= max(maxFailedWatches, o.allowedFailures):
-		return failedWith("task %s failed in %d watches", t.id, t.failedWatches)
-	}
-	mayBegin := o.ready || o.hasRestingProcess || (o.hasFailedSideJob && !o.awaitsRecovery)
-	if !t.isWatching() && mayBegin {
+	case !o.ready || o.step != "" || o.foreignPort != 0:
+		t.watchEnd = time.Time{}
+	case !t.isWatching():
 		t.watchEnd = o.at.Add(t.watchLength)
+		t.watches++
+		t.hasFailure = false
 	}
-	switch {
-	case t.isWatchOver(o):
-		return t.passWatch(o)
-	case !o.at.Before(t.deadline):
-		return t.cutWatchShort(o)
-	}
-	return testResult{}
 }
 
 func (t *trial) isWatching() bool { return !t.watchEnd.IsZero() }
+
+func (t *trial) isOverdue(o observation) bool { return !o.at.Before(t.deadline) }
 
 // isWatchOver reports whether the current watch has lasted long enough. It continues while a check is
 // failing, because a check's grace period and tolerated failures can outlast a watch. It also awaits a
@@ -163,54 +118,38 @@ func (t *trial) isWatchOver(o observation) bool {
 	return !o.awaitsCheck && !slices.ContainsFunc(o.nextProbes, isAwaited)
 }
 
-func (t *trial) passWatch(o observation) testResult {
-	if o.ready {
-		return passed
-	}
-	return passedWith("task %s has passed its watch, but is not ready now: %s", t.id, o.whyNotReady)
-}
-
-// cutWatchShort returns the result of the watch test at the deadline. The deadline alone does not fail
-// a task that was ready in time.
-func (t *trial) cutWatchShort(o observation) testResult {
-	isProlonged := t.isWatching() && o.at.After(t.watchEnd) && o.awaitsCheck
+// judgeAtDeadline accepts a task that is in its first or second watch, because the deadline alone must not
+// fail a release that was ready in time.
+func (t *trial) judgeAtDeadline(o observation) verdict {
 	switch {
-	case isProlonged && o.failingCheck != "":
-		return failedWith("check %s of task %s kept failing until the timeout", o.failingCheck, t.id)
-	case t.failedWatches == 0:
-		return t.passWatch(o)
-	case o.crashes == t.earlierCrashes: // a server may exit to reload, or to become a standby
-		return passedWith(`a server of task %s exited with status 0, and no watch has passed before the timeout; see "dewar why %[1]s"`, t.id)
-	case t.failedWatches > 1:
-		return failedWith("task %s failed in %d watches before the timeout", t.id, t.failedWatches)
-	case t.isWatching():
-		return passedWith("task %s failed once, and the timeout has cut its second watch short", t.id)
+	case o.step != "":
+		return t.reject(stepAdvice, "step %s of task %s did not finish before the timeout", o.step, t.id)
+	case t.isWatching() && o.failingCheck != "":
+		return t.rejectInWatch(standbyAdvice, "check %s of task %s kept failing until the timeout", o.failingCheck, t.id)
+	case t.isWatching() && t.watches <= 2:
+		return accepted
+	case t.failedWatches > 0:
+		return t.rejectInWatch(adviseOn(o), "task %s failed, and did not stay ready before the timeout", t.id)
 	}
-	return failedWith("task %s failed in its watch, and was not ready again before the timeout", t.id)
+	return t.rejectInWatch(standbyAdvice, "task %s did not stay ready before the timeout", t.id)
 }
 
-// testExits passes at the first observation unless the task has succeeded without serving, or its
-// processes have so far only exited at once. Later exits with status 0 do not count.
-func (t *trial) testExits(o observation) testResult {
-	switch {
-	case o.unserved != "":
-		return failedWith(`task %s finished before %s passed its check; see "dewar logs %[1]s"; a server must stay in the foreground`, t.id, o.unserved)
-	case o.immediateExits == 0:
-		return passed
-	case o.immediateExits >= maxImmediateExits:
-		return failedWith(`the processes of task %s keep exiting at once; see "dewar logs %[1]s"; a server must stay in the foreground, and a periodic process must set min_duration`, t.id)
-	case !o.at.Before(t.deadline):
-		return failedWith("the processes of task %s did not stay up before the timeout", t.id)
-	}
-	return testResult{}
+// reject rejects a release whose watch could not begin.
+func (t *trial) reject(advice, format string, args ...any) verdict {
+	t.rejection = &rejectionError{finding: fmt.Sprintf(format, args...), advice: advice}
+	return rejected
 }
 
-// messages returns what the tests have found.
-func (t *trial) messages() (messages []string) {
-	for _, result := range []testResult{t.exitTest, t.watchTest} {
-		if result.message != "" {
-			messages = append(messages, result.message)
-		}
+// rejectInWatch rejects a release that has not stayed ready.
+func (t *trial) rejectInWatch(advice, format string, args ...any) verdict {
+	t.rejection = &rejectionError{finding: fmt.Sprintf(format, args...), advice: advice, inWatch: true}
+	return rejected
+}
+
+// adviseOn returns the advice for a task whose processes keep failing or exiting.
+func adviseOn(o observation) string {
+	if o.exitedWithZero {
+		return health.StayUpAdvice
 	}
-	return messages
+	return crashAdvice
 }

@@ -17,16 +17,19 @@ func advance(o *observation, event rune) {
 		o.ready = false
 	case 'x': // a run fails
 		o.ready = false
-		o.failedRuns++
-		o.crashes++
-	case 'e': // a steady server exits with status 0
+		o.failures++
+	case 'e': // a server exits with status 0
 		o.ready = false
-		o.failedRuns++
-	case 's': // a side job has failed, and a worker is down
-		o.hasFailedSideJob = true
-		o.awaitsRecovery = true
-	case 'w': // that worker is up again
-		o.awaitsRecovery = false
+		o.failures++
+		o.exitedWithZero = true
+	case 's':
+		o.step = "smoke"
+	case 'd': // the step is done
+		o.step = ""
+	case 'f':
+		o.foreignPort = 80
+	case 'b': // the task binds that port too
+		o.foreignPort = 0
 	case '?': // a probe fails
 		o.awaitsCheck = true
 	case '!': // its check has decided
@@ -35,17 +38,8 @@ func advance(o *observation, event rune) {
 		o.failingCheck = "web/liveness"
 	case 'p': // a probe is due in a second
 		o.nextProbes = []nextProbe{{due: o.at.Add(time.Second), maxDelay: 2 * time.Second}}
-	case 'j': // a job with retries has failed
-		o.allowedFailures = 4
 	case 'L':
 		o.crashLoop = "web"
-	case 'h':
-		o.ready = false
-		o.hasRestingProcess = true
-	case '0':
-		o.immediateExits++
-	case 'u': // a process stays up
-		o.immediateExits = 0
 	case 'F':
 		o.result = machine.Failed
 	case 'S':
@@ -63,56 +57,51 @@ func advance(o *observation, event rune) {
 func TestTrial(t *testing.T) {
 	for _, tc := range []struct {
 		name     string
-		previous string
 		timeline string
 		want     verdict
 		message  string
 	}{
-		{"healthy", "server", ".....", accepted, ""},
-		{"one crash", "server", "..x.r....", accepted, ""},
-		{"two crashes", "server", ".xr.xr....", accepted, ""},
-		{"three crashes", "server", ".xr.xr.x", rejected, "in 3 watches"},
-		{"crashes between watches", "server", ".xxxr....", accepted, ""},
-		{"crash loop", "poller", ".xL", rejected, "crash loop"},
-		{"failed task", "server", "..F", rejected, "is FAILED"},
-		{"success", "server", ".S", accepted, ""},
-		{"stop", "server", ".xK", abandoned, ""},
-		{"readiness check fails briefly", "server", ".n.r.", accepted, ""},
-		{"readiness check fails", "server", ".n...", accepted, "not ready now"},
-		{"probes fail for a while", "server", "...?..!", accepted, ""},
-		{"probes fail the task", "server", "...?..F", rejected, "is FAILED"},
-		{"probes fail until the timeout", "server", "...?.3.......", rejected, "web/liveness of task shop kept failing"},
-		{"one probe fails before the timeout", "server", "...?.........", accepted, ""},
-		{"timeout cuts a watch with failing probes short", "server", ".x.......r?3.", accepted, "failed once"},
-		{"due probe succeeds", "server", "..p....", accepted, ""},
-		{"due probe fails", "server", "..p..?..F", rejected, "is FAILED"},
-		{"probe is due after the watch", "server", "....p", accepted, ""},
-		{"job uses its retries", "server", "jxrxrxr....", accepted, ""},
-		{"job exhausts its retries", "server", "jxrxrxrx", rejected, "in 4 watches"},
-		{"operator stops a crashed process", "server", ".xh....", accepted, "not ready now"},
-		{"timeout after one crash", "server", ".x........r..", accepted, "failed once"},
-		{"timeout after two crashes", "server", ".xrx......r..", rejected, "in 2 watches"},
-		{"not ready again", "server", ".x...........", rejected, "not ready again"},
-		{"not ready after status 0", "server", ".e...........", accepted, "exited with status 0"},
-		{"timeout after status 0 twice", "server", ".ere......r..", accepted, "exited with status 0"},
-		{"crash after status 0", "server", ".ex..........", rejected, "not ready again"},
-		{"status 0 in every watch", "server", ".erere", rejected, "in 3 watches"},
-		{"one incident beside a side job", "server", "sxxxw....", accepted, "not ready now"},
-		{"first release in a crash loop", "", ".xL", accepted, "crash loop"},
-		{"first release fails", "", ".F", accepted, "is FAILED"},
-		{"usage", "server", "000", rejected, "keep exiting"},
-		{"usage outlasts the watch", "server", "0....0....0", rejected, "keep exiting"},
-		{"usage outlasts the timeout", "server", "0............", rejected, "did not stay up"},
-		{"one immediate exit", "server", "0u...", accepted, ""},
-		{"later exits", "server", ".000.", accepted, ""},
-		{"poller", "poller", "000..", accepted, "keep exiting"},
-		{"server finishes", "server", "U", rejected, "finished before web"},
-		{"checked batch task", "", "U", accepted, "finished before web"},
+		{"healthy", ".....", accepted, ""},
+		{"success", ".S", accepted, ""},
+		{"stop", ".xK", abandoned, ""},
+		{"failed task", "..F", rejected, "--watch 0"},
+		{"server finishes", "U", rejected, "finished before web"},
+
+		{"one crash", "..x.r....", accepted, ""},
+		{"two crashes", ".xr.xr....", accepted, ""},
+		{"three crashes", ".xr.xr.x", rejected, "--watch 0"},
+		{"crashes between watches", ".xxxr....", accepted, ""},
+		{"not ready before each crash", ".nxrnxrnx", rejected, "in 3 watches"},
+		{"crash loop", ".xL", rejected, "--watch 0"},
+		{"timeout after one crash", ".x........r..", accepted, ""},
+		{"timeout after two crashes", ".xrx......r..", rejected, "did not stay ready"},
+		{"not ready again", ".x...........", rejected, "did not stay ready"},
+		{"status 0 in every watch", ".erere", rejected, "min_duration"},
+
+		{"blip of readiness", ".n.r....", accepted, ""},
+		{"three blips", ".nrnrnr....", accepted, ""},
+		{"readiness is lost", ".n...........", rejected, "standby, deploy it with --watch 0"},
+		{"readiness flaps", ".nrnrnrnrnrnr", rejected, "did not stay ready"},
+		{"probes fail for a while", "...?..!", accepted, ""},
+		{"probes fail the task", "...?..F", rejected, "is FAILED"},
+		{"probes fail until the timeout", "...?.3.......", rejected, "web/liveness of task shop kept failing"},
+		{"one probe fails before the timeout", "...?.........", accepted, ""},
+		{"due probe succeeds", "..p....", accepted, ""},
+		{"due probe fails", "..p..?..F", rejected, "is FAILED"},
+		{"probe is due after the watch", "....p", accepted, ""},
+
+		{"slow step", "s.....d....", accepted, ""},
+		{"step fails late", "s.......F", rejected, "is FAILED"},
+		{"step ends just before the timeout", "s..........d.", accepted, ""},
+		{"step outlasts the timeout", "s............", rejected, "--timeout"},
+
+		{"shared port", "f.....b....", accepted, ""},
+		{"server cannot bind", "f.....x", rejected, "listens on port 80"},
+		{"server never binds", "f............", rejected, "listens on port 80"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			o := observation{at: time.Now(), ready: true, failedRuns: 2, crashes: 2, canUndo: tc.previous != ""}
-			trial := &trial{id: "shop", watchLength: 4 * time.Second, deadline: o.at.Add(12 * time.Second), replacesServer: tc.previous == "server"}
-			trial.begin(o)
+			o := observation{at: time.Now(), ready: true, failures: 2}
+			trial := &trial{id: "shop", watchLength: 4 * time.Second, deadline: o.at.Add(12 * time.Second), failures: o.failures}
 			for second, event := range tc.timeline {
 				want := undecided
 				if second == len(tc.timeline)-1 {
@@ -124,9 +113,8 @@ func TestTrial(t *testing.T) {
 				}
 				o.at = o.at.Add(time.Second)
 			}
-			got := strings.Join(trial.messages(), "\n")
-			if !strings.Contains(got, tc.message) || (tc.message == "" && got != "") {
-				t.Errorf("messages: %q, want %q", got, tc.message)
+			if got := trial.rejection; got != nil && !strings.Contains(got.Error(), tc.message) {
+				t.Errorf("got %q, want %q", got, tc.message)
 			}
 		})
 	}

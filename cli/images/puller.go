@@ -48,3 +48,8 @@ func (p *Puller) Pull(ctx context.Context, name string) (image.Image, error) {
 func (p *Puller) Resolve(ctx context.Context, name string) (task.Image, error) {
 	return image.DefaultStore().ForTask(name, func() (image.Image, error) { return p.Pull(ctx, name) })
 }
+
+// ResolveAll resolves the images of l, which was prepared from request; see launch.ResolveImages.
+func (p *Puller) ResolveAll(ctx context.Context, request launch.Request, l *task.Launch) error {
+	return launch.ResolveImages(l, request, func(name string) (task.Image, error) { return p.Resolve(ctx, name) })
+}

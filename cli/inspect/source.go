@@ -53,7 +53,7 @@ func (o *sourceOptions) loadFile(path string) (file.Entry, error) {
 	if err != nil {
 		return file.Entry{}, cmdutil.UsageError(err)
 	}
-	return contents.Entries[0], o.bindings.CheckUnused(o.io, contents)
+	return *contents.Entries[0].WithNewValues(), o.bindings.CheckUnused(o.io, contents)
 }
 
 // loadTask reads the task named by arg, which is known not to be a file.

@@ -79,13 +79,16 @@ func (o *whyOptions) run(args []string) error {
 	return o.print(o.explain(v, process))
 }
 
-// explain is why.Explain with the cause of an earlier undo, and with the task's pending undo, which the
-// worker of a deployment cannot read.
+// explain is why.Explain with the cause of an earlier undo, and with the task's pending undo or retry,
+// which the worker of a deployment cannot read.
 func (o *whyOptions) explain(v *taskdir.View, process string) *why.Explanation {
 	e := why.Explain(v, process, why.TaskAndHost)
 	e.AppendUndoCause(v, o.finder.Flags())
 	if u := v.ReadPendingUndo(); u != nil {
 		e.AppendDetail("undo", taskview.DescribePendingUndo(u, time.Now(), o.finder.Flags()))
+	}
+	if retry := v.ReadStartRetry(); retry != nil {
+		e.AppendDetail("retry", taskview.DescribeStartRetry(retry, v.ID, o.finder.Flags()))
 	}
 	return e
 }
@@ -96,10 +99,12 @@ func (o *whyOptions) explainFailing() error {
 		return err
 	}
 	active := slices.DeleteFunc(slices.Clone(all), func(s taskview.Status) bool { return s.State != machine.Active })
-	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !needsAttention(s) })
+	reader := usage.NewReader()
+	isFailing := func(s taskview.Status) bool { return needsAttention(s, reader) }
+	failing := slices.DeleteFunc(taskview.WithoutSuperseded(all), func(s taskview.Status) bool { return !isFailing(s) })
 	if len(failing) == 0 {
 		o.io.Logf("no failing tasks")
-		o.printWarnings(active, why.Warnings)
+		o.printWarnings(active, func(v *taskdir.View) []string { return why.Warnings(v, reader) })
 		if len(active) > 0 {
 			o.io.Logf(`if a task is slow or may leak, run "dewar top --once --interval %v" to see whose memory is growing or whose CPU is throttled`, usage.MinGrowthInterval)
 		}
@@ -120,7 +125,7 @@ func (o *whyOptions) explainFailing() error {
 	if omitted := len(failing) - maxExplanations; omitted > 0 {
 		o.io.Logf(`and %d more; see "dewar status --only failing"`, omitted)
 	}
-	o.printWarnings(slices.DeleteFunc(active, needsAttention), why.FullVolumes)
+	o.printWarnings(slices.DeleteFunc(active, isFailing), why.FullVolumes)
 	return readErr
 }
 
@@ -158,7 +163,7 @@ func (o *whyOptions) printWarnings(active []taskview.Status, find func(*taskdir.
 }
 
 // needsAttention reports whether a task is failing or has exhausted a resource.
-func needsAttention(s taskview.Status) bool {
+func needsAttention(s taskview.Status, reader usage.Reader) bool {
 	if s.Broken() {
 		return true
 	}
@@ -166,7 +171,7 @@ func needsAttention(s taskview.Status) bool {
 		return false
 	}
 	v, err := taskdir.Read(task.Dir(s.Directory))
-	return err == nil && why.ExhaustsResource(v)
+	return err == nil && why.ExhaustsResource(v, reader)
 }
 
 func (o *whyOptions) print(out *why.Explanation) error {

@@ -63,9 +63,6 @@ func RunDiff(ctx context.Context, opts *DiffOptions) (differs bool, err error) {
 		if diff.Warning != "" {
 			opts.IO.Logf("warning: %s", diff.Warning)
 		}
-		if len(diff.Lines) > 0 {
-			schedutil.WarnAboutReusedDigests(ctx, c, opts.IO, spec)
-		}
 		keys = append(keys, diff.Job)
 		differs = differs || diff.New || len(diff.Lines) > 0
 		printer := schedutil.Printer{IO: opts.IO, JSON: opts.JSON}

@@ -57,7 +57,6 @@ it again to continue.`,
 	flags.StringVar(&opts.timezone, "cron-timezone", "", "interpret cron schedules in `ZONE`, the value of Aurora's -cron_timezone (default: UTC)")
 	flags.BoolVar(&opts.adopt, "adopt", false, "move the jobs from Aurora to Dewar")
 	flags.IntVar(&opts.maxOverlap, "max-overlap", 1, "run at most `N` instances of a job under both schedulers at a time")
-	cmdutil.AddFlagAlias(flags, "max-overlap", "at-once")
 	flags.StringVar(&opts.coordinators, "coordinators", "", "allow calls to the sla_policy coordinators at `ADDRS`, a comma-separated list of HOST:PORT")
 	return cmd
 }
@@ -106,11 +105,11 @@ func newMigrator(opts *importOptions) (*migrate.Migrator, error) {
 	}
 	source := &migrate.Source{URL: from}
 	if opts.loginFile != "" {
-		login, err := safefile.ReadLimited(opts.loginFile, safefile.MaxConfigSize)
+		login, err := safefile.ReadText(opts.loginFile)
 		if err != nil {
 			return nil, fmt.Errorf("read login file: %w", err)
 		}
-		source.Login = strings.TrimSpace(string(login))
+		source.Login = strings.TrimSpace(login)
 	}
 	if _, err := cron.Zone(opts.timezone); err != nil {
 		return nil, err

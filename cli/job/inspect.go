@@ -41,11 +41,11 @@ func runInspect(ctx context.Context, opts *inspectOptions) error {
 		printConfig = opts.streams.PrintJSON
 	}
 	if isFile(opts.args[0]) {
-		specs, err := opts.loader.Load(opts.args[0], opts.args[1:])
+		selection, err := opts.loader.Select(opts.args[0], opts.args[1:])
 		if err != nil {
 			return err
 		}
-		return printConfig(schedutil.JobFile{Jobs: specs})
+		return printConfig(schedutil.JobFile{Jobs: selection.Printable})
 	}
 	c, err := opts.client()
 	if err != nil {

@@ -32,7 +32,8 @@ func newKillCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) 
 		Short:   "Stop jobs or instances",
 		Long: `Stop jobs, or some of their instances. They stay stopped until "dewar job start" or
 the next deployment, and a service or cron job exists until "dewar job rm". With --wait,
-the command returns when all tasks have exited, even tasks of earlier revisions.
+the command returns when all tasks have exited, even tasks of earlier revisions. It
+exits with status 4 if a task is on an unreachable host, and so may still be running.
 On a terminal, it asks before a pattern stops several jobs; its alias kill does not.
 
 Stopping a job aborts its update, and the instances keep their revisions. The command

@@ -75,8 +75,9 @@ with the process, its exit status and its last line of output. For a pending ins
 it shows why no agent can run the instance, based on the last ten minutes of offers.
 
 With KEY, observers add what "dewar why" finds on the hosts of up to ten instances, also
-of ready ones. Name an instance to see its full report. Without KEY, the command asks no
-hosts, and explains the problems of all jobs, except stopped or successful instances.`,
+of ready ones. Name an instance to see its full report. They also name all instances that
+run with an outdated secret. Without KEY, the command asks no hosts, and explains the
+problems of all jobs, except stopped or successful instances.`,
 	}, streams, newClient, runWhy)
 }
 

@@ -44,7 +44,8 @@ With --atomic, a failure returns the services and cron jobs that this command ha
 to their previous revision and size, last first, without canaries and without regard to
 --timeout. Batch jobs, new jobs and the deployments of others stay. Nothing is undone if
 the exit status is 5, 6 or 111, or if the command is interrupted or killed. If you repeat it
-within a day, on any host, a failure also undoes the changes of the earlier attempts.`,
+within a day, on any host, and work is left, a failure also undoes the changes of the
+earlier attempts.`,
 		Example: "  dewar job run shop.yaml\n  dewar job run --dry-run shop.yaml\n  dewar job run --atomic --keep-scale shop.yaml\n  dewar job run --rerun shop.yaml migrate",
 		Args:    cmdutil.MinArgs(1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -109,10 +110,6 @@ func (o *runOptions) printJSON(result clusterdeploy.Result, err error) error {
 	if err != nil {
 		line.Error = strings.TrimSuffix(err.Error()+"\n"+result.Log, "\n")
 		o.printLog(result)
-		o.IO.Logf("dewar: %v", err) // before the result, which must be last even if the streams are merged
 	}
-	if err := o.IO.PrintJSON(line); err != nil {
-		return err
-	}
-	return cmdutil.SilentExit(line.ExitStatus)
+	return o.IO.PrintResult(line, err)
 }

@@ -70,9 +70,6 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	if err != nil {
 		return schedutil.WithExitCode(err)
 	}
-	for _, spec := range specs {
-		schedutil.WarnAboutReusedDigests(ctx, c, opts.IO, spec)
-	}
 	var responses []*v1.Done
 	for _, spec := range specs {
 		key := client.JobKey(spec)

@@ -164,12 +164,11 @@ func printLines(ctx context.Context, dir task.Dir, selection taskdir.LinesOption
 	}
 	selection.FollowRestart = true
 	selection.OnIdle = printer.flush
+	losses := lossReporter{io: printer.io}
+	selection.OnLoss = losses.report
 	err := taskdir.Lines(ctx, dir, selection, emit)
 	err = cmp.Or(err, printer.flush())
-	if ctx.Err() != nil {
-		return nil
-	}
-	return wrapReadError(dir, err)
+	return losses.result(ctx, selection.Follow, wrapReadError(dir, err))
 }
 
 // wrapReadError sets the exit status of an error from reading logs. Requesting a log that

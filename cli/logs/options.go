@@ -39,7 +39,6 @@ func (o *lineOptions) addFlags(cmd *cobra.Command, followUsage string) {
 	flags.StringVar(&o.grep, "grep", "", "print only lines that match `REGEXP`")
 	flags.IntVarP(&o.lines, "lines", "n", 0, "start with the last `N` lines (default: all)")
 	flags.BoolVarP(&o.timestamps, "timestamps", "t", false, "prefix each line with its timestamp")
-	cmdutil.AddFlagAlias(flags, "timestamps", "times")
 	cmdutil.AddJSONFlag(cmd, &o.json)
 }
 

@@ -112,10 +112,9 @@ func (o *tailOptions) tailProcess(ctx context.Context, dir task.Dir, process str
 		jsonOut.line.Process, jsonOut.line.Run = id.Process, id.Run
 		return err
 	}
+	losses := lossReporter{io: o.io}
+	selection.OnLoss = losses.report
 	err := taskdir.Tail(ctx, dir, selection, out)
 	err = errors.Join(err, flush())
-	if o.follow && ctx.Err() != nil {
-		return nil // interrupted by the user
-	}
-	return wrapReadError(dir, err)
+	return losses.result(ctx, o.follow, wrapReadError(dir, err))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"github.com/charmbracelet/x/ansi"
@@ -32,23 +33,27 @@ func cutLine(data []byte) (line, rest []byte, ok bool) {
 // jsonWriter prints each line written to it as JSON.
 type jsonWriter struct {
 	io      *cmdutil.IOStreams
-	line    jsonLine
+	line    jsonLine // without its text
+	encoder lineEncoder[jsonLine]
+	encoded []byte // a reusable buffer
 	partial []byte // incomplete last line
 }
 
 func (w *jsonWriter) Write(p []byte) (int, error) {
 	w.partial = append(w.partial, p...)
+	w.encoded = w.encoded[:0]
 	for {
 		line, rest, ok := cutLine(w.partial)
 		if !ok {
-			return len(p), nil
+			break
 		}
-		w.line.Line = string(line)
+		w.encoded = w.encoder.append(w.encoded, w.line, string(line), time.Time{})
 		w.partial = rest
-		if err := w.io.PrintJSON(w.line); err != nil {
-			return 0, err
-		}
 	}
+	if _, err := w.io.Out.Write(w.encoded); err != nil {
+		return 0, wrapWriteError(err)
+	}
+	return len(p), nil
 }
 
 // flush prints the last line if it has no newline.
@@ -56,9 +61,8 @@ func (w *jsonWriter) flush() error {
 	if len(w.partial) == 0 {
 		return nil
 	}
-	w.line.Line = string(w.partial)
-	w.partial = nil
-	return w.io.PrintJSON(w.line)
+	_, err := w.Write([]byte{'\n'})
+	return err
 }
 
 // LineWriter passes the complete lines written to it to OnLines, without escape sequences or
@@ -93,4 +97,14 @@ func (w *LineWriter) Write(p []byte) (int, error) {
 		w.OnLines(lines)
 	}
 	return len(p), nil
+}
+
+// Flush passes on the last line if it has no newline.
+func (w *LineWriter) Flush() {
+	w.mu.Lock()
+	hasPartial := len(w.partial) > 0
+	w.mu.Unlock()
+	if hasPartial {
+		_, _ = w.Write([]byte{'\n'}) // never fails
+	}
 }

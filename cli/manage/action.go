@@ -20,7 +20,8 @@ type Deps struct {
 // actionOptions holds the options of commands that send one request to a supervisor.
 type actionOptions struct {
 	Deps
-	json bool
+	json   bool
+	noWait bool // only for stop and restart
 }
 
 // send sends a request to the task that query refers to and prints the result.
@@ -38,6 +39,11 @@ func (o *actionOptions) sendTo(ctx context.Context, v *taskdir.View, path string
 	if err != nil {
 		return err
 	}
+	return o.print(v, action)
+}
+
+// print prints the result of a request to a task.
+func (o *actionOptions) print(v *taskdir.View, action tasks.Action) error {
 	if o.json {
 		return o.IO.PrintJSON(action)
 	}

@@ -35,6 +35,7 @@ type execOptions struct {
 
 	isNew       bool
 	interactive bool
+	storage     bool
 }
 
 // NewExecCommand returns "dewar exec".
@@ -53,16 +54,18 @@ The command is not restarted, and its exit does not affect the task. It is kille
 
 With --new, CMD runs once in a new task, so it does not share the limits of TASK,
 which need not be running. The new task has the image, user, environment and secrets of
-PROCESS, and the files, artifacts, host mounts and limits of TASK, but no storage. It is
-removed when "dewar exec" exits. -i adds input and a terminal, and requires the sleep
-program in the image.
+PROCESS, and the files, artifacts, host mounts and limits of TASK. It is removed when
+"dewar exec" exits. -i adds input and a terminal, and requires the sleep program in the
+image. --storage adds the storage of TASK, which must be stopped, and cannot start until
+CMD has exited.
 
 Only root can enter the tasks of other users,
 and only the user who started an isolated task can enter it.
 
 Exit status: the command's status, or 128+N if signal N killed it; 5 if the process is
-not running; otherwise 100 or 111.`,
-		Example: "  dewar exec web server -- sh\n  dewar exec --new -i web -- bin/rails console",
+not running, or the storage is in use or has vanished; otherwise 100 or 111.`,
+		Example: "  dewar exec web server -- sh\n  dewar exec --new -i web -- bin/rails console\n" +
+			"  dewar exec --new --storage -i db -- tar -C data -czf - . >db.tar.gz",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if dash := cmd.ArgsLenAtDash(); dash < 1 || dash > 2 || len(args) <= dash {
 				return errors.New(`exec requires TASK [PROCESS] -- CMD...; see "dewar help exec"`)
@@ -79,6 +82,9 @@ not running; otherwise 100 or 111.`,
 			if dash == 2 {
 				opts.process = args[1]
 			}
+			if opts.storage && !opts.isNew {
+				return cmdutil.UsageError(errors.New("--storage requires --new; a command in a running process always has its storage"))
+			}
 			if opts.isNew {
 				return opts.runNew(cmd.Context())
 			}
@@ -88,6 +94,7 @@ not running; otherwise 100 or 111.`,
 	cmd.Flags().StringVarP(&opts.process, "process", "p", "", "use the process `NAME`, like the argument PROCESS")
 	cmd.Flags().BoolVar(&opts.isNew, "new", false, "run CMD in a new task")
 	cmd.Flags().BoolVarP(&opts.interactive, "interactive", "i", false, "with --new, give CMD standard input and a terminal")
+	cmd.Flags().BoolVar(&opts.storage, "storage", false, "with --new, give CMD the storage of the stopped task")
 	return cmd
 }
 

@@ -26,8 +26,15 @@ import (
 // outputInterval is the time between two looks at a one-off task.
 const outputInterval = 50 * time.Millisecond
 
+// storageTimeout is how long a one-off task may wait for its volumes, which the supervisor of a task that
+// has just finished may still hold.
+const storageTimeout = 3 * time.Second
+
 // runNew implements --new.
 func (o *execOptions) runNew(ctx context.Context) error {
+	if err := cmdutil.CheckOneOffCommand(o.command); err != nil && !o.interactive {
+		return err
+	}
 	programs, err := o.Controller.Programs()
 	if err != nil {
 		return err
@@ -51,6 +58,11 @@ func (o *execOptions) runNew(ctx context.Context) error {
 	}
 	if err := launch.StartInForeground(dir, programs); err != nil {
 		return err
+	}
+	if o.storage {
+		if err := awaitStorage(ctx, dir); err != nil {
+			return err
+		}
 	}
 	if o.interactive {
 		return o.enterPlaceholder(ctx, dir)
@@ -80,25 +92,33 @@ func (o *execOptions) createTask(ctx context.Context) (task.Dir, task.CgroupMode
 	if err := tasks.CheckLaunch(original); err != nil {
 		return "", "", fmt.Errorf("task %s: %w", original.ID, err)
 	}
-	argv := o.command
+	command := launch.OneOff{Dir: original.Dir, Original: original.Launch, Process: o.process, Argv: o.command, Storage: o.storage}
 	if o.interactive {
-		argv = oneoff.Placeholder()
+		command.Argv = oneoff.Placeholder()
 	}
 	request := launch.Request{EnterScope: func(w cgroup.Weights) { o.enterScope(ctx, w) }}
-	l, err := launch.PrepareOneOff(request, original.Dir, original.Launch, o.process, argv, time.Now())
+	l, err := command.Prepare(request, time.Now())
 	if err != nil {
 		return "", "", cmdutil.UsageError(fmt.Errorf("task %s: %w", original.ID, err))
 	}
-	if len(original.Launch.Task.Storage) > 0 {
-		o.IO.Logf("note: the command does not have the storage of %s", original.ID)
+	if o.storage {
+		// The volumes are free between the stop and the start of a restart or replacement, which would fail
+		// without them.
+		lock, err := o.Controller.LockName(filepath.Dir(string(original.Dir)), l.VolumesOf, "")
+		if err != nil {
+			return "", "", err
+		}
+		defer lock.Close()
+	} else if len(original.Launch.Task.Storage) > 0 {
+		o.IO.Logf("note: the command does not have the storage of %s; see --storage", original.ID)
 	}
-	dir, err := launch.CreateDir(filepath.Dir(string(original.Dir)), l, func(partial task.Dir) error {
+	dir, err := command.CreateDir(l, func(partial task.Dir) error {
 		if err := o.Images.PopulateSandbox(ctx, partial, l); err != nil {
 			return err
 		}
 		return launch.CheckSameArtifacts(partial, original.Dir, l.Task.Artifacts)
 	})
-	return dir, l.Groups, err
+	return dir, l.Groups, tasks.WrapLaunchError(err)
 }
 
 // startCleaner starts a process that stops and removes a task when cleanUp is called, or when this
@@ -119,6 +139,31 @@ func startCleaner(dir task.Dir) (pid int, cleanUp func() error, err error) {
 		return 0, nil, fmt.Errorf("start the process that removes the task: %w", err)
 	}
 	return cmd.Process.Pid, func() error { return errors.Join(input.Close(), cmd.Wait()) }, nil
+}
+
+// awaitStorage returns an error if a new task keeps waiting for its volumes, because one has vanished or
+// still has a writer. A service would wait indefinitely, but a command must not block its caller and
+// the original task.
+func awaitStorage(ctx context.Context, dir task.Dir) error {
+	if _, err := launch.WaitForLockHolder(ctx, dir); err != nil {
+		return err
+	}
+	deadline := time.Now().Add(storageTimeout)
+	for ctx.Err() == nil {
+		v, err := tasks.Read(dir)
+		if err != nil {
+			return err
+		}
+		hasStarted := len(v.State.Processes) > 0 && v.State.Processes[0].Runs > 0
+		if hasStarted || v.Finished() || v.Unsupervised() {
+			return nil
+		}
+		if v.State.StorageWait != "" && time.Now().After(deadline) {
+			return cmdutil.ConflictError(fmt.Errorf("cannot run the command: %s", v.State.StorageWait))
+		}
+		cmdutil.Sleep(ctx, outputInterval)
+	}
+	return context.Cause(ctx)
 }
 
 // enterPlaceholder runs the command in the task's process, once that has started.

@@ -2,20 +2,22 @@ package manage
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-const asyncNote = `
+const waitNote = `
 
-For a process, the command returns as soon as the request is recorded.`
+For a process, the command waits until its run has ended, unless it runs inside that task.`
 
 // NewStopCommand returns "dewar stop".
 func NewStopCommand(deps Deps) *cobra.Command {
@@ -24,21 +26,22 @@ func NewStopCommand(deps Deps) *cobra.Command {
 		Use:   "stop TASK [PROCESS]",
 		Short: "Stop a task or one of its processes",
 		Long: `Stop a task gracefully, like "dewar kill". With PROCESS, stop only that process and
-keep it stopped until "dewar start".` + asyncNote,
+keep it stopped until "dewar start".` + waitNote,
 		Example: `  dewar stop web
   dewar stop web server`,
 		Args: cmdutil.RangeArgs(1, 2, "TASK [PROCESS]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 2 {
-				return opts.sendToProcess(cmd.Context(), args[0], args[1], "stop", control.PathStop)
+				return opts.stopProcess(cmd.Context(), args[0], args[1])
 			}
 			dirs, err := deps.Finder.FindToStop(args)
 			if err != nil {
 				return err
 			}
-			return deps.Controller.Kill(cmd.Context(), dirs, tasks.KillOptions{Grace: tasks.DefaultGrace, JSON: opts.json})
+			return deps.Controller.Kill(cmd.Context(), dirs, tasks.KillOptions{Grace: tasks.DefaultGrace, NoWait: opts.noWait, JSON: opts.json})
 		},
 	}
+	cmd.Flags().BoolVar(&opts.noWait, "no-wait", false, "return as soon as the request is recorded")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
@@ -57,11 +60,14 @@ Once the stop has begun, the task is started even if this command is killed, unl
 "dewar stop" follows. A task cannot restart itself.
 
 With PROCESS, stop that process if it is running and start a new run. A restart does
-not count as a failure.` + asyncNote,
+not count as a failure.` + waitNote,
 		Example: `  dewar restart web
   dewar restart web server`,
 		Args: cmdutil.RangeArgs(1, 2, "TASK [PROCESS]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.noWait && len(args) == 1 {
+				return cmdutil.UsageError(errors.New("--no-wait requires PROCESS"))
+			}
 			v, err := deps.Finder.ViewActive(args[0])
 			if err != nil {
 				return err
@@ -77,6 +83,7 @@ not count as a failure.` + asyncNote,
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&opts.noWait, "no-wait", false, "with PROCESS, return as soon as the request is recorded")
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
@@ -85,7 +92,35 @@ func (o *actionOptions) restartProcess(ctx context.Context, v *taskdir.View, pro
 	if err := tasks.CheckSpaceForProcessRestart(v, process); err != nil {
 		return err
 	}
-	return o.sendTo(ctx, v, control.PathRestart, control.Process{Process: process}, tasks.Action{Command: "restart", Process: process})
+	action, _, err := o.endRun(ctx, v, control.PathRestart, tasks.Action{Command: "restart", Process: process})
+	if err != nil {
+		return err
+	}
+	return o.print(v, action)
+}
+
+func (o *actionOptions) stopProcess(ctx context.Context, query, process string) error {
+	v, err := o.Finder.ViewActive(query)
+	if err != nil {
+		return err
+	}
+	action, ended, err := o.endRun(ctx, v, control.PathStop, tasks.Action{Command: "stop", Process: process})
+	if err != nil {
+		return err
+	}
+	action.Done = ended
+	return o.print(v, action)
+}
+
+// endRun sends a request that ends the run of a process, and reports whether it has waited for that end.
+// Inside the task it does not wait: the caller may be that run, or a hook or check that the stop waits for.
+func (o *actionOptions) endRun(ctx context.Context, v *taskdir.View, path string, action tasks.Action) (_ tasks.Action, ended bool, err error) {
+	waits := !o.noWait && !launch.InsideTask(v)
+	action, err = o.Controller.Send(ctx, v, path, control.Process{Process: action.Process}, action)
+	if err != nil || !waits {
+		return action, false, err
+	}
+	return action, true, o.Controller.WaitForProcessStop(ctx, v.Dir, action.Process)
 }
 
 // hasEnvFromFile reports whether a standalone task sets variables. A launch does not record which

@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/tasks"
 	"github.com/dewarhq/dewar/cli/worker"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
@@ -88,7 +89,7 @@ func (r *Restart) Run(ctx context.Context, streams *cmdutil.IOStreams) (_ any, e
 	}
 	defer func() { err = errors.Join(err, pending.Close()) }()
 	controller.Turn = &tasks.Turn{NameLocks: worker.Locks(ctx), Marks: func() []*launch.Pending { return []*launch.Pending{pending} }}
-	stop := tasks.KillOptions{Reason: taskdir.RestartReason, Shutdown: true}
+	stop := tasks.KillOptions{Reason: health.RestartReason, Cause: health.KillCause{Kind: health.KillForRestart}, Shutdown: true}
 	if err := controller.StopBeforeStart(ctx, r.Dir, stop); err != nil {
 		return nil, err
 	}

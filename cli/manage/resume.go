@@ -91,13 +91,15 @@ func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error
 	if err != nil {
 		return err
 	}
+	deferred := &DeferredResume{}
 	for i, dir := range dirs {
 		for _, u := range hostdeploy.InterruptedReplacements(o.IO, filepath.Dir(string(dir))) {
 			if !u.Concerns(dir) {
 				continue
 			}
 			if err := undoInterrupted(ctx, o.Controller, u); err != nil {
-				return o.deferUndo(u, err)
+				err = deferred.addUndo(u, err)
+				return errors.Join(err, deferred.start(o.IO))
 			}
 			if _, err := os.Lstat(string(u.PreviousDir())); err == nil { // a user may have removed it
 				dirs[i] = u.PreviousDir()
@@ -107,8 +109,9 @@ func (o *resumeOptions) resumeNamed(ctx context.Context, queries []string) error
 	}
 	errs := o.Controller.ResumeAll(ctx, dirs, tasks.RequestTimeout, o.json)
 	for i, dir := range dirs {
-		errs[i] = o.deferTask(dir, errs[i])
+		errs[i] = deferred.addTask(dir, errs[i])
 	}
+	errs = append(errs, deferred.start(o.IO))
 	return errors.Join(errs...)
 }
 
@@ -135,16 +138,18 @@ func (o *resumeOptions) resumeSelected(ctx context.Context, selects func(*taskdi
 		}
 	}
 	errs := o.Controller.ResumeUnlessReplaced(ctx, selected, timeout, o.json)
+	deferred := &DeferredResume{AtBoot: o.boot}
 	for i, v := range selected {
 		// An undo that has failed still decides which of its two tasks runs.
 		isUndecided := slices.ContainsFunc(undos, func(u *launch.Undo) bool { return u.Concerns(v.Dir) && u.Exists() })
 		if !isUndecided {
-			errs[i] = o.deferTask(v.Dir, errs[i])
+			errs[i] = deferred.addTask(v.Dir, errs[i])
 		}
 	}
 	for i, u := range undos {
-		undoErrs[i] = o.deferUndo(u, undoErrs[i])
+		undoErrs[i] = deferred.addUndo(u, undoErrs[i])
 	}
+	errs = append(errs, deferred.start(o.IO))
 	return errors.Join(append(undoErrs, errs...)...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/images"
 	"github.com/dewarhq/dewar/cli/taskfile"
 	"github.com/dewarhq/dewar/cli/tasks"
@@ -24,9 +25,11 @@ type Deps struct {
 	Thermos    bool     // the command stands in for "thermos run"
 }
 
-// options holds the flags that run and simplerun share.
+// options holds the flags of run, simplerun and deploy.
 type options struct {
 	Deps
+
+	isSimpleRun bool
 
 	id          string
 	taskName    string
@@ -45,6 +48,21 @@ type options struct {
 	sync        bool
 	json        bool
 	logs        bool
+	force       bool
+	dryRun      bool
+
+	cachedDeployer *hostdeploy.Deployer
+}
+
+// withResult returns a RunE that calls run and, for an atomic deployment with --json, prints the result.
+func (o *options) withResult(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		err := run(cmd, args)
+		if o.atomic && o.json {
+			return o.deployer().PrintResult(err)
+		}
+		return err
+	}
 }
 
 // NewRunCommand returns "dewar run".
@@ -64,33 +82,26 @@ Ctrl-C stops the task gracefully, and a second one kills it.
 Every invocation creates a new task with an empty sandbox. --replace stops the old task
 gracefully, and only if FILE is valid.
 
---atomic waits until the new task is ready, by default for up to 10 minutes, and then watches
-it for crashes. If the release fails, the old task starts again with its sandbox and ports,
-and the exit status is 1. Changes to data are not undone. To go back after a release was
-accepted, use "dewar start --replace".
+To release a service, use "dewar deploy". --detach --replace --atomic does the same, but
+also replaces an unchanged task.
 
-To test a release, see guides/deploy-to-one-host.md in the manual. For signals, --init and
---task-id, see reference/host.md.
+For signals, --init and --task-id, see reference/host.md in the manual.
 
-Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished.`,
+Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished. If output
+was lost, 111 replaces 0.`,
 		Example: `  dewar run web.yaml
-  dewar run --detach --replace --atomic --port http=8080 web.yaml`,
+  dewar run --detach --port http=8080 web.yaml`,
 		Args: cmdutil.RangeArgs(1, 1, "FILE"),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: opts.withResult(func(cmd *cobra.Command, args []string) error {
 			if opts.logs && (opts.json || opts.detach) {
 				return cmdutil.UsageError(errors.New(`--logs cannot be combined with --json or --detach; use "dewar logs -f" to follow a running task`))
 			}
-			request, err := opts.launchRequest(cmd)
+			request, err := opts.fileRequest(cmd, loader, args[0])
 			if err != nil {
 				return err
 			}
-			request.File, err = loader.Load(args[0], request.Bindings)
-			if err != nil {
-				return err
-			}
-			request.Task = opts.taskName
 			return opts.run(cmd.Context(), request)
-		},
+		}),
 	}
 	opts.addFlags(cmd)
 	taskfile.AddTaskFlag(cmd, &opts.taskName)
@@ -100,7 +111,7 @@ Exit status: 0 SUCCESS, 1 FAILED, 3 KILLED, 4 LOST, 5 already finished.`,
 
 // NewSimpleRunCommand returns "dewar simplerun".
 func NewSimpleRunCommand(deps Deps) *cobra.Command {
-	opts := &options{Deps: deps}
+	opts := &options{Deps: deps, isSimpleRun: true}
 	var cwd string
 	cmd := &cobra.Command{
 		Use:   "simplerun [flags] -- CMD...",
@@ -108,10 +119,11 @@ func NewSimpleRunCommand(deps Deps) *cobra.Command {
 		Long: `Run CMD as a task with one process, like "dewar run" without a file.
 
 A single argument is interpreted by bash; several arguments are executed directly.
-Templates are expanded. The output is both printed and written to the task's logs.`,
+Templates are expanded. The command's stdout and stderr are written to the task's logs,
+and copied from there to this command's, however slowly those are read.`,
 		Example: "  dewar simplerun -- make -C /src",
 		Args:    cmdutil.MinArgs(1, "a command"),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: opts.withResult(func(cmd *cobra.Command, args []string) error {
 			request, err := opts.launchRequest(cmd)
 			if err != nil {
 				return err
@@ -122,7 +134,7 @@ Templates are expanded. The output is both printed and written to the task's log
 			request.Single = launch.SingleProcessTask(opts.taskName, args)
 			request.Single.Cwd = cwd
 			return opts.run(cmd.Context(), request)
-		},
+		}),
 	}
 	opts.addFlags(cmd)
 	cmd.Flags().SetInterspersed(false) // flags after CMD belong to CMD

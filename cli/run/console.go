@@ -27,19 +27,33 @@ type consoleReader struct {
 	events *inotify.DirWatcher
 	file   *os.File // nil until the file exists
 	offset int64    // where reading starts
+
+	skipped bool // the shim has discarded a file that was not read
 }
 
 // openConsole returns a reader for the whole console or, if skipExisting is set, only for new
 // output.
 func openConsole(dir task.Dir, skipExisting bool) (*consoleReader, error) {
 	r := &consoleReader{path: dir.Console()}
+	var err error
+	r.events, err = inotify.WatchDir(string(dir), unix.IN_CREATE|unix.IN_MODIFY)
+	if err != nil {
+		return nil, err
+	}
 	if info, err := os.Lstat(r.path); skipExisting && err == nil {
 		r.offset = info.Size()
 	}
-	var err error
-	r.events, err = inotify.WatchDir(string(dir), unix.IN_CREATE|unix.IN_MODIFY)
-	return r, err
+	if err := r.open(); err != nil {
+		return nil, errors.Join(err, r.close())
+	}
+	if _, err := os.Lstat(r.rotatedPath()); err == nil && !skipExisting {
+		r.skipped = true
+	}
+	return r, nil
 }
+
+// rotatedPath returns the name that the shim gives a full file.
+func (r *consoleReader) rotatedPath() string { return r.path + ".1" }
 
 // follow copies output to w as it is written, until ctx is done.
 func (r *consoleReader) follow(ctx context.Context, w io.Writer) error {
@@ -91,12 +105,30 @@ func (r *consoleReader) copyTo(w io.Writer) error {
 		if !replaced {
 			return nil
 		}
-		if err := r.file.Close(); err != nil {
-			return fmt.Errorf("close task console: %w", err)
+		if err := r.openNext(); err != nil {
+			return err
 		}
-		r.file = nil
-		r.offset = 0
 	}
+}
+
+// openNext continues in the newest file. That follows the one that was read only if the latter is still the
+// rotated file afterward.
+func (r *consoleReader) openNext() error {
+	previous := r.file
+	defer previous.Close() // read-only
+	r.file = nil
+	r.offset = 0
+	if err := r.open(); err != nil {
+		return err
+	}
+	read, err := previous.Stat()
+	if err != nil {
+		return fmt.Errorf("stat task console: %w", err)
+	}
+	if rotated, err := os.Lstat(r.rotatedPath()); err != nil || !os.SameFile(read, rotated) {
+		r.skipped = true
+	}
+	return nil
 }
 
 // isReplaced reports whether the path now refers to a different file.

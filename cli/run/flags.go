@@ -12,30 +12,49 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/hostdeploy"
+	"github.com/dewarhq/dewar/cli/taskfile"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 )
 
-func (o *options) addFlags(cmd *cobra.Command) {
+// addLaunchFlags adds the flags that all commands of this package have.
+func (o *options) addLaunchFlags(cmd *cobra.Command) {
 	o.isolation = isolationValue(launch.IsolationAuto)
 	o.watch = cmdutil.Duration(hostdeploy.DefaultWatch)
 	flags := cmd.Flags()
-	flags.StringVar(&o.id, "task-id", "", "task `ID` (default: NAME-DATE-TIME-RANDOM)")
 	flags.StringArrayVar(&o.ports, "port", nil, "assign a named port (`NAME=NUMBER`); other ports are allocated automatically")
 	flags.StringVar(&o.user, "user", "", "run the processes as `USER` (default: the task's user, or the current user)")
 	flags.BoolVar(&o.preserveEnv, "preserve-env", false, "pass the current environment to the processes")
+	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
+	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
+	o.bindings.AddFlags(cmd)
+	cmdutil.AddJSONFlag(cmd, &o.json)
+}
+
+// addFlags adds the flags of run and simplerun.
+func (o *options) addFlags(cmd *cobra.Command) {
+	o.addLaunchFlags(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&o.id, "task-id", "", "task `ID` (default: NAME-DATE-TIME-RANDOM)")
 	flags.BoolVarP(&o.detach, "detach", "d", false, "run in the background and print the task ID")
 	flags.BoolVar(&o.wait, "wait", false, `with --detach, continue like "dewar wait --ready"`)
 	flags.Var(&o.timeout, "timeout", "limit --wait or --atomic to `DURATION`")
 	flags.BoolVar(&o.replace, "replace", false, "first stop the task of the same name that is active or waits to be resumed; with --task-id, stop and remove that task")
 	flags.BoolVar(&o.atomic, "atomic", false, "with --detach and --replace, start the old task again unless the new one becomes ready and passes its watch")
 	flags.Var(&o.watch, "watch", "with --atomic, watch the ready task for `DURATION`; 0 accepts it at once")
-	flags.BoolVar(&o.sync, "sync", false, "sync each journal record to disk so that it survives a host crash")
-	flags.Var(&o.isolation, "isolation", "how to enforce limits: auto (use cgroups if available), cgroup (require cgroups) or none")
 	flags.StringVar(&o.mainProcess, "init", "", "forward signals to `PROCESS` and exit with its status")
 	flags.Lookup("init").NoOptDefVal = defaultMainProcess
-	o.bindings.AddFlags(cmd)
-	cmdutil.AddJSONFlag(cmd, &o.json)
+}
+
+// fileRequest returns the request for the flags and a task file.
+func (o *options) fileRequest(cmd *cobra.Command, loader *taskfile.Loader, path string) (launch.Request, error) {
+	request, err := o.launchRequest(cmd)
+	if err != nil {
+		return request, err
+	}
+	request.Task = o.taskName
+	request.File, err = loader.Load(path, request.Bindings)
+	return request, err
 }
 
 // launchRequest converts the flags to a request. The error lists every invalid flag.

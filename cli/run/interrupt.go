@@ -92,6 +92,9 @@ func (f *follower) kill(ctx context.Context, force bool) error {
 	opts := tasks.KillOptions{Grace: tasks.DefaultGrace, Now: force}
 	request := taskdir.StopRequest{Grace: opts.GracePeriod(f.dir), By: f.controller.Requester("dewar run"), Reason: interruptReason, At: time.Now()}
 	acknowledged, err := launch.Kill(ctx, f.dir, request, time.Until(deadline), f.controller.ShimStarter(ctx, f.dir))
+	if force || tasks.IsFinished(err) {
+		f.insist()
+	}
 	if tasks.IsFinished(err) {
 		return nil
 	}

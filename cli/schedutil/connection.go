@@ -39,7 +39,6 @@ func NewGroup(cmd *cobra.Command, streams *cmdutil.IOStreams, getenv func(string
 	flags.StringVar(&conn.URLs, "scheduler", "", "scheduler `URL`, or a comma-separated list of node URLs (environment: DEWAR_SCHEDULER; default: "+defaultScheduler+")")
 	flags.StringVar(&conn.TokenFile, "token-file", "", "read the API token from `FILE` (environment: DEWAR_TOKEN_FILE, or DEWAR_TOKEN for the token itself)")
 	flags.StringVar(&conn.CAFile, "ca-file", "", "trust the CA certificates in `FILE` instead of the system CAs (environment: DEWAR_CA_FILE)")
-	cmdutil.AddFlagAlias(flags, "ca-file", "authority")
 	return conn.Client
 }
 
@@ -47,7 +46,7 @@ func NewGroup(cmd *cobra.Command, streams *cmdutil.IOStreams, getenv func(string
 func (conn *Connection) Client() (*client.Client, error) {
 	c := &client.Client{
 		URLs:   strings.Split(cmp.Or(conn.URLs, conn.Getenv("DEWAR_SCHEDULER"), defaultScheduler), ","),
-		CAFile: cmp.Or(conn.CAFile, conn.Getenv("DEWAR_CA_FILE"), conn.Getenv("DEWAR_AUTHORITY")),
+		CAFile: cmp.Or(conn.CAFile, conn.Getenv("DEWAR_CA_FILE")),
 		Token:  strings.TrimSpace(conn.Getenv("DEWAR_TOKEN")),
 		Note:   conn.IO.Logf,
 		Dial:   conn.IO.Dial,
@@ -58,11 +57,11 @@ func (conn *Connection) Client() (*client.Client, error) {
 		}
 	}
 	if path := cmp.Or(conn.TokenFile, conn.Getenv("DEWAR_TOKEN_FILE")); path != "" {
-		token, err := safefile.ReadLimited(path, safefile.MaxConfigSize)
+		token, err := safefile.ReadText(path)
 		if err != nil {
 			return nil, UsageErrorf("read token file: %w", err)
 		}
-		c.Token = strings.TrimSpace(strings.Join(text.Lines(token), "\n"))
+		c.Token = strings.TrimSpace(token)
 		if c.Token == "" { // not an error: the scheduler may accept requests without a token
 			conn.IO.Logf("warning: the token file %s is empty", path)
 		}

@@ -3,21 +3,17 @@ package schedutil
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-const (
-	searchedLines = 1000 // at the end of a log; a stack trace can have hundreds
-	maxSuspects   = 3
-)
+// This file prints what a host quotes from the logs of a failed task. It reads no log itself, because only the
+// host can mask the task's secrets.
 
 // FailedTask identifies the log that explains a failure.
 type FailedTask struct {
@@ -28,19 +24,15 @@ type FailedTask struct {
 	StoredStderr string // the end of stderr that the scheduler has stored with the failure, if any
 }
 
-// QuoteLog returns the lines of the log that explain the failure, and the command that prints the whole log. If
-// that cannot be read, for example because the host has no observer, it quotes StoredStderr. It omits the lines
-// that cause quotes already, and returns "" if there is nothing to print.
-func (f FailedTask) QuoteLog(ctx context.Context, c *client.Client, spec *task.Task, cause string) string {
-	const heading = "from the log of the task that failed:"
-	if lines := f.readLines(ctx, c, spec); len(lines) > 0 {
-		return formatLog(heading, lines, cause) + f.logsAdvice()
+// QuoteLog returns the lines that explain the failure, and the command that prints the whole log. It omits the
+// lines that cause quotes already, and returns "" if there is nothing to print.
+func (f FailedTask) QuoteLog(ctx context.Context, c *client.Client, cause string) string {
+	lines, mayHaveLog := f.readQuotation(ctx, c)
+	quoted := formatLog("from the log of the task that failed:", lines, cause)
+	if !mayHaveLog {
+		return strings.TrimSuffix(quoted, "\n")
 	}
-	var stored []v1.LogLine
-	for line := range strings.Lines(f.StoredStderr) {
-		stored = append(stored, v1.LogLine{Line: strings.TrimSuffix(line, "\n")})
-	}
-	return strings.TrimSuffix(formatLog(heading, stored, cause), "\n")
+	return quoted + f.logsAdvice()
 }
 
 func (f FailedTask) logsAdvice() string {
@@ -51,7 +43,7 @@ func (f FailedTask) logsAdvice() string {
 // still be read, and the command that prints the whole log. It returns "" unless the first failure of that update
 // has a log and concerns instance, which may be client.AllInstances.
 func QuoteFailedUpdate(ctx context.Context, c *client.Client, job string, instance int) string {
-	ctx, cancel := context.WithTimeout(ctx, RunsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
 	defer cancel()
 	updates, err := c.ListUpdates(ctx, job)
 	if err != nil || len(updates) == 0 || len(updates[0].Failures) == 0 {
@@ -61,79 +53,42 @@ func QuoteFailedUpdate(ctx context.Context, c *client.Client, job string, instan
 	if failure.Host == "" || (instance != client.AllInstances && instance != failure.Instance) {
 		return ""
 	}
-	f := FailedTask{Job: job, ID: failure.Task, Process: failure.Process}
-	current, _ := ReadJob(ctx, c, job) // without it, only the failed process is a suspect
-	return formatLog("the task that failed the update had logged:", f.readLines(ctx, c, &current.Task), "") + f.logsAdvice() + "\n"
+	f := FailedTask{Job: job, ID: failure.Task, Process: failure.Process, StoredStderr: failure.Stderr}
+	lines, _ := f.readQuotation(ctx, c)
+	return formatLog("the task that failed the update had logged:", lines, "") + f.logsAdvice() + "\n"
 }
 
-// formatLog returns a heading and the quotations of the lines that cause does not quote, each with a newline. It
-// returns "" if there are none.
-func formatLog(heading string, lines []v1.LogLine, cause string) string {
+// readQuotation returns the lines that the task's host quotes, or else the lines in StoredStderr. If the
+// observer or the scheduler is too old to quote a log, it can still serve one.
+func (f FailedTask) readQuotation(ctx context.Context, c *client.Client) (lines []v1.QuotedLine, mayHaveLog bool) {
+	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
+	defer cancel()
+	quotation, err := c.TaskQuotation(ctx, f.Job, f.ID, f.Process)
+	if err == nil && len(quotation.Lines) > 0 {
+		return quotation.Lines, true
+	}
+	for line := range strings.Lines(f.StoredStderr) {
+		lines = append(lines, v1.QuotedLine{Text: logscan.ShortenSandboxPaths(logscan.Quote(strings.TrimSuffix(line, "\n")))})
+	}
+	return lines, client.IsNotFound(err)
+}
+
+// formatLog returns a heading and the lines that cause does not quote, each with a newline. It returns "" if
+// there are none.
+func formatLog(heading string, lines []v1.QuotedLine, cause string) string {
 	var b strings.Builder
 	for _, l := range lines {
-		quoted := logscan.ShortenSandboxPaths(logscan.Quote(l.Line))
-		if jobs.QuotesOutput(cause, quoted) {
+		if jobs.QuotesOutput(cause, l.Text) {
 			continue
 		}
+		quoted := l.Text
 		if l.Process != "" {
-			quoted = text.Printable(l.Process) + ": " + quoted
+			quoted = l.Process + ": " + quoted
 		}
-		b.WriteString("  | " + quoted + "\n")
+		b.WriteString("  | " + text.Printable(quoted) + "\n")
 	}
 	if b.Len() == 0 {
 		return ""
 	}
 	return heading + "\n" + b.String()
-}
-
-// readLines returns the lines that explain each suspect, and then the rest of the task's last lines, because
-// another process may have logged the cause.
-func (f FailedTask) readLines(ctx context.Context, c *client.Client, spec *task.Task) []v1.LogLine {
-	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
-	defer cancel()
-	all := f.readLastLines(ctx, c)
-	if len(all) == 0 {
-		return nil
-	}
-	runs := ReadRuns(ctx, c, f.ID)
-	rest := runs.selectLastLines(all)
-	var first []v1.LogLine
-	for _, process := range f.suspects(spec) {
-		if own := f.readLastLines(ctx, c, process); len(own) > 0 {
-			first = append(first, runs.selectOwnLines(own)...)
-			rest = slices.DeleteFunc(rest, func(l v1.LogLine) bool { return l.Process == process })
-		}
-	}
-	return slices.Concat(first, rest)
-}
-
-// suspects returns the processes whose lines a busy sibling must not displace: the one that has failed
-// or, since a check can fail a task without failing a run, those with checks, or else the only one.
-func (f FailedTask) suspects(spec *task.Task) (names []string) {
-	if f.Process != "" {
-		return []string{f.Process}
-	}
-	for _, p := range spec.Processes {
-		if len(p.Checks) > 0 && len(names) < maxSuspects {
-			names = append(names, p.Name)
-		}
-	}
-	if len(names) == 0 && len(spec.Processes) == 1 {
-		return []string{spec.Processes[0].Name}
-	}
-	return names
-}
-
-// readLastLines returns the last lines of some processes, by default of all, or nil after an error.
-func (f FailedTask) readLastLines(ctx context.Context, c *client.Client, processes ...string) []v1.LogLine {
-	var lines []v1.LogLine
-	query := v1.LogQuery{Task: f.ID, Processes: processes, Lines: new(searchedLines)}
-	err := c.Logs(ctx, f.Job, query, func(batch *v1.LogBatch) error {
-		lines = append(lines, batch.Lines...)
-		return nil
-	})
-	if err != nil {
-		return nil
-	}
-	return lines
 }

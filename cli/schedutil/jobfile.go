@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/images"
 	"github.com/dewarhq/dewar/cli/taskfile"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/launch"
@@ -113,10 +114,10 @@ func (l *JobLoader) ParseInstances(path, arg string) (Selector, error) {
 
 // Selection holds the selected jobs of a file.
 type Selection struct {
-	Jobs                 []*task.Job
-	ExplicitWatch        []*task.Job // see file.Contents
-	MinDurationProcesses []string    // see file.Contents
-	FileKeys             []string    // of all jobs in the file, in its order and without clusters
+	Jobs          []*task.Job
+	Printable     []*task.Job // Jobs with the defaults that an upgraded scheduler gives to the omitted fields
+	ExplicitWatch []*task.Job // see file.Contents
+	FileKeys      []string    // of all jobs in the file, in its order and without clusters
 }
 
 // Select returns the jobs of a file that keys name, or all of them if keys is empty.
@@ -141,9 +142,9 @@ func (l *JobLoader) Select(path string, keys []string) (Selection, error) {
 		l.Files.IO.Logf("%s", taskfile.NewDiagnostic(path, warning).Format(path, "warning: "))
 	}
 	s.ExplicitWatch = checked.ExplicitWatch
-	s.MinDurationProcesses = checked.MinDurationProcesses
 	for _, entry := range checked.Entries {
 		s.Jobs = append(s.Jobs, entry.Job)
+		s.Printable = append(s.Printable, entry.WithNewValues().Job)
 		if len(keys) == 0 {
 			s.FileKeys = append(s.FileKeys, client.JobKey(entry.Job))
 		}
@@ -167,9 +168,11 @@ func (l *JobLoader) LoadPinned(ctx context.Context, path string, keys []string) 
 }
 
 // PinImages pins each image in a registry to the current digest of its tag, as the scheduler
-// requires. Jobs with the same tag get the same digest.
+// requires. Jobs with the same tag get the same digest. It also rejects a job whose images would keep
+// their data outside its storage.
 func (l *JobLoader) PinImages(ctx context.Context, loaded []*task.Job) (err error) {
 	digests := map[string]string{}
+	puller := &images.Puller{IO: l.Files.IO, Getenv: l.Getenv}
 	for _, job := range loaded {
 		for _, image := range job.Task.UnboundImages() {
 			if digests[image] == "" {
@@ -178,6 +181,9 @@ func (l *JobLoader) PinImages(ctx context.Context, loaded []*task.Job) (err erro
 				}
 			}
 			job.Task.BindImage(image, digests[image])
+		}
+		if err := launch.CheckImageVolumes(&job.Task, func(image string) []string { return puller.Volumes(ctx, image) }); err != nil {
+			return &FileError{cmdutil.UsageError(fmt.Errorf("job %s: %w", client.JobKey(job), err))}
 		}
 	}
 	return nil

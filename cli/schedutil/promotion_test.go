@@ -3,7 +3,7 @@ package schedutil
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 func TestAwaitsPromotion(t *testing.T) {
@@ -14,7 +14,6 @@ func TestAwaitsPromotion(t *testing.T) {
 	}{
 		"reworded":        {new(true), "any wording", true},
 		"a user's reason": {new(false), "ask before dewar update promote", false},
-		"version 0.5":     {nil, `canaries are healthy; run "dewar update promote a/b/c"`, true},
 	} {
 		u := &v1.Update{Status: v1.UpdateForwardPaused, AfterCanaries: c.afterCanaries, Steps: []v1.UpdateStep{{Message: c.message}}}
 		if got := AwaitsPromotion(u); got != c.want {

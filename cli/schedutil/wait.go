@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +14,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -163,54 +161,55 @@ func (o *ChangeOptions) WaitForJobs(ctx context.Context, c *client.Client, targe
 		return explainOutage(err, command, targets)
 	}
 	if goal == jobs.Terminated {
-		addEarlierLosses(ctx, c, targets, progress)
+		return o.reportStops(ctx, c, targets, progress)
 	}
-	for _, p := range progress {
-		o.warnAboutForcedStops(p.Killed)
-		for _, t := range p.Lost {
-			o.IO.Logf("warning: instance %s/%d is lost; if host %s is only unreachable, its processes run until it returns", t.Job, t.Instance, text.Printable(t.Host))
-		}
+	for i, p := range progress {
 		if code, failed := TaskExitCodes[p.Failed]; failed {
-			return cmdutil.SilentExit(code)
+			err := fmt.Errorf(`job %s is %s; see "dewar job why %[1]s"`, targets[i].Key, p.Failed)
+			cause := describeInstance(ctx, c, p.Blocking)
+			if p.Blocking == nil { // the next run of a cron job has replaced the task
+				cause = describeLastTask(ctx, c, targets[i].Key, p.Failed)
+			}
+			return &cmdutil.ExitError{Code: code, Err: WithCause(err, cause)}
 		}
 	}
 	return nil
 }
 
-// warnAboutForcedStops names the processes of stopped tasks that have run out of time.
-func (o *ChangeOptions) warnAboutForcedStops(tasks []v1.Task) {
-	for _, t := range tasks {
-		for _, stop := range health.ForcedStops(t.Message) {
-			o.IO.Logf("warning: instance %s/%d: %s; set stop_signal to the signal on which it exits, or raise stop_timeout", t.Job, t.Instance, text.Printable(stop))
-		}
+// WithCause adds a line with a cause to an error, unless the cause is "".
+func WithCause(err error, cause string) error {
+	if cause == "" {
+		return err
 	}
+	return fmt.Errorf("%w\n%s", err, cause)
 }
 
-// addEarlierLosses adds the lost tasks that a status no longer shows, because they were replaced or their
-// instance was removed, if their agent is still lost. It ignores errors, since it only adds warnings.
-func addEarlierLosses(ctx context.Context, c *client.Client, targets []Target, progress []jobs.Progress) {
+// WithInstanceCause adds to an error why an instance, which may be nil, is in its state. It works after ctx is done.
+func WithInstanceCause(ctx context.Context, c *client.Client, err error, i *v1.Instance) error {
+	return WithCause(err, describeInstance(ctx, c, i))
+}
+
+// describeInstance returns the cause for WithInstanceCause.
+func describeInstance(ctx context.Context, c *client.Client, i *v1.Instance) string {
+	if i == nil || i.Task == nil {
+		return ""
+	}
+	cause := InstanceCause(context.WithoutCancel(ctx), c, i.Task.Job, i.Instance)
+	if cause == "" {
+		return ""
+	}
+	return fmt.Sprintf("instance %d: %s", i.Instance, cause)
+}
+
+// describeLastTask returns the message of a job's newest task with a status, or "".
+func describeLastTask(ctx context.Context, c *client.Client, key, status string) string {
 	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
 	defer cancel()
-	agents, _ := c.ListAgents(ctx)
-	isLost := map[string]bool{}
-	for _, a := range agents {
-		if a.State == v1.AgentLost {
-			isLost[a.ID] = true
-		}
+	tasks, err := c.ListTasks(ctx, client.TaskFilter{Job: key, Status: status, Limit: 1})
+	if err != nil || len(tasks) == 0 || tasks[0].Message == "" {
+		return ""
 	}
-	if len(isLost) == 0 {
-		return
-	}
-	for i, target := range targets {
-		history, _ := c.JobHistory(ctx, target.Key, client.AllInstances)
-		for _, t := range history {
-			isSelected := len(target.Instances) == 0 || slices.Contains(target.Instances, t.Instance)
-			isListed := slices.ContainsFunc(progress[i].Lost, func(other v1.Task) bool { return other.ID == t.ID })
-			if t.Status == v1.TaskLost && isLost[t.Agent] && isSelected && !isListed {
-				progress[i].Lost = append(progress[i].Lost, t)
-			}
-		}
-	}
+	return fmt.Sprintf("instance %d: %s", tasks[0].Instance, text.Printable(jobs.Message(tasks[0].Message)))
 }
 
 // explainOutage adds the command with which to continue, if a wait has given up on the scheduler.
@@ -232,11 +231,12 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 	defer stop()
 	var p jobs.Progress
 	var delay DelayNote
-	var created time.Time
+	var created, began time.Time
 	var run cronWait
 	rollout := ""
 	err := w.Watch(ctx, t.Key, func(status *v1.JobStatus) (bool, time.Duration, error) {
 		created = cmp.Or(created, status.Created)
+		began = cmp.Or(began, status.Time)
 		if t.isSuperseded(status, created, goal) {
 			return false, 0, SupersededError(ctx, w.client, t.Key)
 		}
@@ -253,13 +253,17 @@ func (o *ChangeOptions) waitForJob(ctx context.Context, w *Watcher, t Target, go
 			rollout = status.Rolling
 			restartTimeout(watchPeriod(ctx, w.client, t.Key))
 		}
-		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", p.Recheck, nil
+		return p.Done() || p.CrashLoop != "" || p.RestartFailure != "", 0, nil
 	})
+	p.Lost = lostSince(p.Lost, began) // reportStops decides about the others
 	if client.IsNotFound(err) && goal == jobs.Terminated {
 		return p, nil // it was removed, or was killed before it had a task
 	}
 	if client.IsNotFound(err) && goal == jobs.Finished {
 		return p, RemovedError(t.Key)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return p, WithInstanceCause(ctx, w.client, o.jobWaitError(t.Key, p, err), p.Blocking)
 	}
 	return p, o.jobWaitError(t.Key, p, err)
 }
@@ -277,7 +281,7 @@ func watchPeriod(ctx context.Context, c *client.Client, key string) time.Duratio
 // first status of the wait.
 func (t Target) isSuperseded(status *v1.JobStatus, created time.Time, goal jobs.Goal) bool {
 	switch {
-	case t.Revision == 0 || status.NewestRevision == 0:
+	case t.Revision == 0:
 		return false
 	case status.Cron != "": // a run keeps its configuration
 		return false

@@ -62,7 +62,7 @@ func NewInitCommand(streams *cmdutil.IOStreams) *cobra.Command {
 		Example: "  dewar init\n  dewar init --job web.yaml",
 		Args:    cmdutil.RangeArgs(0, 1, "[FILE]"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			path, content, next := "task.yaml", starterTask, `run "dewar run %s"`
+			path, content, next := "task.yaml", starterTask, `run "dewar run %s" to try it, or "dewar deploy %[2]s" to keep it running`
 			if job {
 				path, content, next = "job.yaml", starterJob, `start a cluster with "dewar local", and run "dewar job run %s" in another shell`
 			}

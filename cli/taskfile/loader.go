@@ -15,17 +15,38 @@ import (
 	"github.com/dewarhq/dewar/task/file"
 )
 
-// Loader parses task files.
+// Loader parses the task files of one command. It reads each file only once, including those that
+// tasks refer to, because a file may be a pipe, or may change while the command runs.
 type Loader struct {
 	IO         *cmdutil.IOStreams // stderr receives what Python files print
 	Python     string             // interpreter for Aurora files; "" means python3
 	AuroraJSON bool               // treat every file as Aurora's JSON format
 	AnySuffix  bool               // a file may be Python unless its name says YAML or JSON
+
+	files map[string]fileContents // by path
+}
+
+type fileContents struct {
+	data []byte
+	err  error
+}
+
+// readFile returns the result of the first safefile.ReadLimited of a path.
+func (l *Loader) readFile(path string, limit int64) ([]byte, error) {
+	contents, found := l.files[path]
+	if !found {
+		contents.data, contents.err = safefile.ReadLimited(path, limit)
+		if l.files == nil {
+			l.files = make(map[string]fileContents)
+		}
+		l.files[path] = contents
+	}
+	return contents.data, contents.err
 }
 
 // Load reads and parses a file. Its errors are usage errors.
 func (l *Loader) Load(path string, bindings map[string]string) (*file.File, error) {
-	data, err := safefile.ReadLimited(path, file.MaxSize)
+	data, err := l.readFile(path, file.MaxSize)
 	if err != nil {
 		return nil, cmdutil.UsageError(fmt.Errorf("read task file: %w", err))
 	}
@@ -44,23 +65,23 @@ func (l *Loader) Parse(path string, data []byte, bindings map[string]string) (f 
 		f, err = file.ParseAurora(path, data, nil)
 	case file.IsPython(path, data), l.AnySuffix && mayBePython(path) && file.IsPython(path+".aurora", data):
 		python := aurorafile.Python{Program: l.Python, Out: l.IO.ErrOut}
-		f, err = python.Read(path, bindings)
+		f, err = python.Parse(path, data, bindings)
 	default:
 		f, err = file.Parse(path, data)
 	}
 	if err != nil {
 		return nil, err
 	}
-	f.ReadFile = func(path string) ([]byte, error) { return safefile.ReadLimited(path, file.MaxEnvFileSize) }
+	f.Dir = baseDir(path)
+	f.ReadFile = func(path string) ([]byte, error) { return l.readFile(path, file.MaxEnvFileSize) }
 	f.Stat = os.Stat
 	f.LookupEnv = os.LookupEnv
 	return f, nil
 }
 
-// mayBePython reports whether Python can read a file again, and its name specifies no other format.
+// mayBePython reports whether the name of a file specifies no other format.
 func mayBePython(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Mode().IsRegular() && !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
+	return !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
 // ParseBindings parses the NAME=VALUE arguments of --bind.

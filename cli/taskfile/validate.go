@@ -1,13 +1,16 @@
 package taskfile
 
 import (
+	"cmp"
+	"context"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/cli/images"
 	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
 
@@ -26,27 +29,29 @@ type validationResult struct {
 type validateOptions struct {
 	io     *cmdutil.IOStreams
 	loader *Loader
+	root   func() (string, error) // returns the task root
+	images *images.Puller
 
 	bindings Bindings
 	json     bool
 }
 
 // NewValidateCommand returns "dewar validate".
-func NewValidateCommand(streams *cmdutil.IOStreams, loader *Loader) *cobra.Command {
-	opts := &validateOptions{io: streams, loader: loader}
+func NewValidateCommand(streams *cmdutil.IOStreams, loader *Loader, puller *images.Puller, root func() (string, error)) *cobra.Command {
+	opts := &validateOptions{io: streams, loader: loader, images: puller, root: root}
 	cmd := &cobra.Command{
 		Use:     "validate FILE...",
 		Short:   "Check task and job files for errors",
 		Example: "  dewar validate web.yaml",
 		Args:    cmdutil.MinArgs(1, "FILE..."),
-		RunE:    func(_ *cobra.Command, paths []string) error { return opts.run(paths) },
+		RunE:    func(cmd *cobra.Command, paths []string) error { return opts.run(cmd.Context(), paths) },
 	}
 	opts.bindings.AddFlags(cmd)
 	cmdutil.AddJSONFlag(cmd, &opts.json)
 	return cmd
 }
 
-func (o *validateOptions) run(paths []string) error {
+func (o *validateOptions) run(ctx context.Context, paths []string) error {
 	bindings, err := o.bindings.Load()
 	if err != nil {
 		return cmdutil.UsageError(err)
@@ -54,7 +59,7 @@ func (o *validateOptions) run(paths []string) error {
 	var results []validationResult
 	var variables []string
 	for _, path := range paths {
-		result := o.validate(path, bindings)
+		result := o.validate(ctx, path, bindings)
 		results = append(results, result)
 		variables = append(variables, result.variables...)
 	}
@@ -83,9 +88,9 @@ func (o *validateOptions) run(paths []string) error {
 	return nil
 }
 
-func (o *validateOptions) validate(path string, bindings map[string]string) validationResult {
+func (o *validateOptions) validate(ctx context.Context, path string, bindings map[string]string) validationResult {
 	result := validationResult{File: path, Errors: []Diagnostic{}, Warnings: []Diagnostic{}}
-	contents, err := o.load(path, bindings)
+	contents, err := o.load(ctx, path, bindings)
 	if err != nil {
 		result.Errors = Diagnostics(path, err)
 		return result
@@ -97,11 +102,28 @@ func (o *validateOptions) validate(path string, bindings map[string]string) vali
 	for _, w := range contents.Warnings {
 		result.Warnings = append(result.Warnings, NewDiagnostic(path, w))
 	}
+	result.Warnings = append(result.Warnings, o.checkHost(contents)...)
 	return result
 }
 
-func (o *validateOptions) load(path string, bindings map[string]string) (*file.Contents, error) {
-	data, err := safefile.ReadLimited(path, file.MaxSize)
+// checkHost returns a warning for each task that "dewar run" would reject because of this host's file
+// system. It is not an error, because the file may be meant for another host.
+func (o *validateOptions) checkHost(contents *file.Contents) (warnings []Diagnostic) {
+	root, err := o.root()
+	if err != nil {
+		return nil
+	}
+	for _, e := range contents.Entries {
+		l := task.Launch{Task: e.Task, User: cmp.Or(e.Task.User, "root"), Private: true}
+		if err := launch.CheckACLs(root, &l); err != nil && e.Job == nil {
+			warnings = append(warnings, Diagnostic{Message: "this host rejects the task: " + err.Error()})
+		}
+	}
+	return warnings
+}
+
+func (o *validateOptions) load(ctx context.Context, path string, bindings map[string]string) (*file.Contents, error) {
+	data, err := o.loader.readFile(path, file.MaxSize)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +131,16 @@ func (o *validateOptions) load(path string, bindings map[string]string) (*file.C
 	if err != nil {
 		return nil, err
 	}
-	return f.Validate(bindings)
+	contents, err := f.Validate(bindings)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range contents.Entries {
+		if err := launch.CheckImageVolumes(&e.Task, func(image string) []string { return o.images.LocalVolumes(ctx, image) }); err != nil {
+			return nil, err
+		}
+	}
+	return contents, nil
 }
 
 // print writes errors and warnings to stderr and, if the file is valid, a confirmation to stdout.

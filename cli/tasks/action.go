@@ -50,6 +50,8 @@ func (a Action) String() string {
 		summary = "resized to " + taskview.FormatLimits(*a.Limits)
 	case !a.Until.IsZero():
 		summary = checks + " snoozed until " + a.Until.Local().Format(time.DateTime)
+	case a.Done && a.Command == "stop":
+		summary = "stopped " + process
 	case a.Done && a.Check != "":
 		summary = checks + " " + a.Command + "d"
 	case a.Done:

@@ -3,8 +3,6 @@ package tasks
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
-	"slices"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/text"
@@ -17,12 +15,6 @@ type Finder struct {
 	Root      string // value of --root; "" selects the default
 	MesosRoot string // value of --mesos-root; "" selects the default
 	Getenv    func(string) string
-
-	// IO receives a note for each abbreviation that selects a task to change or wait for. It
-	// may be nil.
-	IO *cmdutil.IOStreams
-
-	noted []string // abbreviations that have had their note; a command may repeat a lookup
 }
 
 // RootDir returns the directory of standalone tasks: those that dewar, rather than a Mesos
@@ -70,18 +62,14 @@ func (f *Finder) find(query string, purpose taskdir.Purpose) (task.Dir, error) {
 	if err != nil {
 		return "", err
 	}
-	match, err := locations.Lookup(query, purpose)
+	dir, err := locations.Lookup(query, purpose)
 	if notFound, ok := errors.AsType[*taskdir.NotFoundError](err); ok {
 		if notFound.Active {
 			err = fmt.Errorf("%w; specify the task ID", err)
 		}
 		return "", cmdutil.UsageError(err)
 	}
-	if match.Abbreviated && f.IO != nil && !slices.Contains(f.noted, query) {
-		f.noted = append(f.noted, query)
-		f.IO.Logf("note: no task is named %s; using it as a prefix of %s", task.Quote(query), filepath.Base(string(match.Dir)))
-	}
-	return match.Dir, err
+	return dir, err
 }
 
 // FindAll calls Find for each query. The error lists every query that failed.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
@@ -28,7 +29,8 @@ type KillOptions struct {
 	Exact    bool // the task's finalization_wait does not extend Grace
 	Now      bool // kill immediately; overrides Grace
 	Reason   string
-	Shutdown bool // the host is shutting down, so the task may be resumed later
+	Cause    health.KillCause // zero for a plain request
+	Shutdown bool             // the host is shutting down, so the task may be resumed later
 	NoWait   bool
 	JSON     bool
 
@@ -37,6 +39,7 @@ type KillOptions struct {
 	MustStop bool
 
 	keepPending bool // the stop is part of the restart or replacement that has marked the task
+	isRetried   bool // Retry repeats the stop, so a shortage must fail it instead of delaying it
 }
 
 // GracePeriod returns the time a task gets to stop: Grace, or the task's finalization_wait if
@@ -77,7 +80,7 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 	}
 	errs := cmdutil.Parallel(len(dirs), func(i int) (err error) {
 		requests[i] = taskdir.StopRequest{
-			Grace: opts.GracePeriod(dirs[i]), By: c.Requester("dewar kill"), Reason: opts.Reason, At: time.Now(), Shutdown: opts.Shutdown,
+			Grace: opts.GracePeriod(dirs[i]), By: c.Requester("dewar kill"), Reason: opts.Reason, Cause: opts.Cause, At: time.Now(), Shutdown: opts.Shutdown,
 		}
 		if !opts.keepPending {
 			if err := launch.CancelPending(dirs[i]); err != nil {
@@ -101,7 +104,7 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 			continue
 		}
 		if !results[i].AlreadyFinished && !opts.NoWait {
-			v, err := c.wait(ctx, dir, c.shimStarterForKill(ctx, dir), c.resendIfLost(dir, requests[i]))
+			v, err := c.waitForStop(ctx, dir, requests[i], opts)
 			if err != nil {
 				errs[i] = err
 				continue
@@ -110,13 +113,27 @@ func (c *Controller) Kill(ctx context.Context, dirs []task.Dir, opts KillOptions
 			c.warnAboutForcedStops(v, requests[i].At)
 		}
 		if !opts.Shutdown {
-			errs[i] = c.preventResume(ctx, dir, opts.Reason)
+			errs[i] = c.PreventResume(ctx, dir, opts.Reason)
 		}
 		if errs[i] == nil {
 			errs[i] = c.printKillResult(results[i], opts)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// waitForStop waits until a task that has received a stop request has finished.
+func (c *Controller) waitForStop(ctx context.Context, dir task.Dir, request taskdir.StopRequest, opts KillOptions) (*taskdir.View, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	resend := c.resendIfLost(dir, request)
+	return c.wait(ctx, dir, c.shimStarterForKill(ctx, dir), func(v *taskdir.View) {
+		if err := v.Shortage(); err != nil && opts.isRetried {
+			fail(err)
+			return
+		}
+		resend(v)
+	})
 }
 
 // warnAboutForcedStops names the processes that have run out of time since a stop was requested.
@@ -194,9 +211,9 @@ func (c *Controller) sendKill(ctx context.Context, v *taskdir.View, request task
 	return result, nil
 }
 
-// preventResume keeps a task that was killed from starting again after a reboot. A host shutdown may
+// PreventResume keeps a task that was killed from starting again after a reboot. A host shutdown may
 // have stopped it first, and the supervisor of an earlier release does not sync its end.
-func (c *Controller) preventResume(ctx context.Context, dir task.Dir, reason string) error {
+func (c *Controller) PreventResume(ctx context.Context, dir task.Dir, reason string) error {
 	v, err := Read(dir)
 	if err != nil || v.Container != nil {
 		return nil // it was removed meanwhile, or is never resumed

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -35,6 +36,17 @@ func CheckOutside(v *taskdir.View) error {
 		return cmdutil.ConflictError(fmt.Errorf(`this command runs inside task %s and would be killed before it could start anything; run it outside the task, or use "dewar restart %[1]s PROCESS"`, v.ID))
 	}
 	return nil
+}
+
+// CheckNoStartRetry returns an error if a worker is retrying a start under a name, so that starting a task
+// with that name would lead to two copies. The task in except, which may be "", does not count.
+func CheckNoStartRetry(root, name string, except task.Dir) error {
+	v, retry := launch.FindStartRetry(root, name)
+	if retry == nil || v.Dir == except {
+		return nil
+	}
+	return fmt.Errorf(`a restart or replacement of task %s is being retried by process %d (%s), and would start a second copy; use --replace, or run "dewar stop %[1]s" first`,
+		v.ID, retry.PID, text.Printable(retry.Error))
 }
 
 // WarnIfNested warns if a task that this process starts in the background will end with another one.

@@ -132,3 +132,11 @@ func CheckLaunch(v *taskdir.View) error {
 	}
 	return reason
 }
+
+// WrapRequestError gives its exit status to an error of launch.Prepare or of a comparison.
+func WrapRequestError(err error) error {
+	if _, ok := errors.AsType[*launch.SystemError](err); ok {
+		return err
+	}
+	return cmdutil.UsageError(err)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
@@ -25,6 +26,11 @@ func WithTimeout(ctx context.Context, timeout cmdutil.Duration) (context.Context
 
 // WaitReady is like Wait, but also returns when the task is ready or keeps failing.
 func (c *Controller) WaitReady(ctx context.Context, dir task.Dir) (*taskdir.View, error) {
+	return c.WaitReadyUnless(ctx, dir, func(*taskdir.View) bool { return false })
+}
+
+// WaitReadyUnless is like WaitReady, but also returns an active task that is not ready if hasFailed is true for it.
+func (c *Controller) WaitReadyUnless(ctx context.Context, dir task.Dir, hasFailed func(*taskdir.View) bool) (*taskdir.View, error) {
 	start := taskdir.Now()
 	for {
 		// Time alone can make a task ready, so a timer ends the watch, and the next one checks again.
@@ -34,7 +40,9 @@ func (c *Controller) WaitReady(ctx context.Context, dir task.Dir) (*taskdir.View
 		finished, err := c.waitPassively(watchCtx, dir, func(v *taskdir.View) {
 			now := taskdir.Now()
 			ready := v.Health.At(now.Boot).Ready
-			if (ready && !hasUnrecordedExit(v)) || (!ready && keepsFailing(v, start, now)) {
+			isActive := v.State.State == machine.Active && v.State.Kill == nil // otherwise the task's result decides
+			failed := !ready && isActive && (keepsFailing(v, start, now) || hasFailed(v))
+			if (ready && !hasUnrecordedExit(v)) || failed {
 				result = v
 				stopWatching()
 			} else if next := v.Health.NextChange(now.Boot); next > now.Boot {
@@ -68,9 +76,6 @@ func hasUnrecordedExit(v *taskdir.View) bool {
 // exiting prematurely. Failures before start do not count while a new attempt is under way, because
 // the user may just have fixed their cause. Nor do those of a step that an undo is going to tolerate.
 func keepsFailing(v *taskdir.View, start, now machine.Instant) bool {
-	if v.State.State != machine.Active || v.State.Kill != nil {
-		return false // the task's result decides
-	}
 	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool {
 		streak := p.Failing(now.Wall)
 		if streak == nil || !streak.Repeated() || p.Tolerable {
@@ -116,6 +121,9 @@ func waitTimeoutError(dir task.Dir) error {
 	state := string(v.State.State)
 	if summary := v.Summary(); !summary.Ready {
 		state = "not ready: " + summary.Reason
+		if cause := why.Explain(v, why.AllProcesses, why.TaskOnly).OneLine(v); !strings.Contains(state, cause) {
+			state += "\ncause: " + cause
+		}
 	}
 	return fmt.Errorf("timed out waiting for task %s, which was not stopped and is %s", v.ID, state)
 }

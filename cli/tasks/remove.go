@@ -12,6 +12,7 @@ import (
 	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/taskdir"
 )
 
 // Remove deletes the directory of a finished standalone task, after waiting for its shim and
@@ -29,16 +30,26 @@ func (c *Controller) Remove(ctx context.Context, dir task.Dir) error {
 	if err := c.StopSupervisor(ctx, dir); err != nil {
 		return err
 	}
-	err = RemoveDir(filepath.Dir(string(dir)), v.ID)
+	err = launch.Remove(filepath.Dir(string(dir)), v.ID, checkRemovable)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // removed concurrently
 	}
 	return err
 }
 
-// RemoveDir deletes the directory of a finished task without waiting. It fails if the task is
-// active or locked.
-func RemoveDir(root, id string) error { return launch.Remove(root, id, checkRemovable) }
+// ErrAwaitsResume is wrapped by the error of RemoveExpired for a task that a resume would start.
+var ErrAwaitsResume = errors.New("task waits to be resumed")
+
+// RemoveExpired deletes the directory of a finished task without waiting. It fails if the task is
+// active or locked, or waits to be resumed.
+func RemoveExpired(root, id string) error {
+	return launch.Remove(root, id, func(dir task.Dir) error {
+		if v, err := taskdir.ReadLocked(dir); err == nil && v.State.EndedByShutdown() {
+			return ErrAwaitsResume
+		}
+		return checkRemovable(dir)
+	})
+}
 
 // FreeID sets aside a finished task that Remove has rejected because of a mount, and prints a warning.
 func (c *Controller) FreeID(ctx context.Context, dir task.Dir) error {

@@ -47,7 +47,7 @@ func IsRetryable(err error) bool {
 }
 
 // Retry calls step until it no longer fails because of the host, as for lack of space or descriptors. It
-// ends with ErrStartCanceled if another command cancels the Turn.
+// ends with ErrStartCanceled if another command cancels the Turn, and gives up if the task's disk has failed.
 func (c *Controller) Retry(ctx context.Context, step func() error) error {
 	err := step()
 	switch {
@@ -59,8 +59,13 @@ func (c *Controller) Retry(ctx context.Context, step func() error) error {
 		c.IO.Logf("the service may be down; retrying until this error ends: %v", err)
 	}
 	firstFailure := time.Now()
+	defer c.Turn.recordRetry(nil)
 	for IsRetryable(err) {
+		c.Turn.recordRetry(err)
 		if !disk.IsFull(err) && time.Since(firstFailure) > maxCommandWait {
+			if c.Turn.isOnFailedDisk() {
+				return abandonedError(err)
+			}
 			if !worker.Release(ctx, fmt.Errorf("%w; the service may be down; the operation continues in the background until this error ends", err)) {
 				return err
 			}
@@ -72,6 +77,14 @@ func (c *Controller) Retry(ctx context.Context, step func() error) error {
 		err = step()
 	}
 	return err
+}
+
+// abandonedError returns the error with which a worker gives up on a failed disk. To repair such a disk, the
+// operator must unmount it, which the worker's open files would prevent, and no stop could cancel the worker.
+// The journal and the undo file already say what a resume has to start.
+func abandonedError(cause error) error {
+	err := fmt.Errorf(`%w; the service may be down; repair the disk, and then run "dewar resume --all"`, cause)
+	return &classifiedError{error: err, retry: false}
 }
 
 // awaitNextAttempt returns an error if there must be none.
@@ -96,6 +109,7 @@ func (c *Controller) awaitNextAttempt(ctx context.Context) error {
 // the task turns out to be running without a stop: either none has begun, or someone has started it again.
 func (c *Controller) StopBeforeStart(ctx context.Context, dir task.Dir, opts KillOptions) error {
 	opts.keepPending = c.Turn.Marks != nil
+	opts.isRetried = true
 	var stopErr error
 	checkStopping := func() error {
 		v, err := ReadComplete(dir)

@@ -72,13 +72,14 @@ func readStatuses(refs []taskdir.TaskRef, cache *statusCache, now time.Time) []t
 			continue // removed since it was listed
 		}
 		s := taskview.NewStatus(v, now)
+		s.StartRetry = v.ReadStartRetry()
 		if v.Finished() {
 			s.Processes = nil
 		} else {
 			s.OutdatedSecrets = v.OutdatedSecrets()
 			s.PendingUndo = v.ReadPendingUndo()
 		}
-		if stamp != 0 && v.Settled() && survivesJSON(s) {
+		if stamp != 0 && v.Settled() && !v.HasPendingStart() && survivesJSON(s) {
 			current[string(ref.Dir)] = &cachedStatus{stamp, s}
 		}
 		statuses = append(statuses, s)

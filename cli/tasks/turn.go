@@ -3,6 +3,7 @@ package tasks
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/filelock"
@@ -38,6 +39,17 @@ func (t *Turn) check() error {
 		return cmdutil.ConflictError(fmt.Errorf("%w: another command has stopped the task", ErrStartCanceled))
 	}
 	return checkMarks(t.marks())
+}
+
+// recordRetry shows other commands why the start is being retried or, if cause is nil, that it no longer is.
+func (t *Turn) recordRetry(cause error) {
+	for _, mark := range t.marks() {
+		_ = mark.RecordRetry(cause) // the fault may prevent that too
+	}
+}
+
+func (t *Turn) isOnFailedDisk() bool {
+	return slices.ContainsFunc(t.marks(), (*launch.Pending).IsOnFailedDisk)
 }
 
 // yield lets other operations go first. It requires no new descriptor.

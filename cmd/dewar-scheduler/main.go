@@ -2,7 +2,6 @@
 // a replicated log, and it serves the API that `dewar job` uses.
 //
 //	dewar-scheduler --master HOST:PORT,… | zk://HOST:PORT,…/mesos [option…]
-//	dewar-scheduler local [FILE…]            execute dewar-local
 //	dewar-scheduler recover --dir DIR FILE   a backup from a stopped node, without entries that panic
 //
 // One node is enough. Three or five, started with --peers and --join, tolerate one or two

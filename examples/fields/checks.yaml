@@ -3,6 +3,7 @@
 #
 #   dewar run examples/fields/checks.yaml
 name: checks
+behaviors: [follow_redirects] # Dewar would add it
 check:
   name: room
   shell: test -w .

@@ -26,6 +26,7 @@ task:
       cmdline: touch served
     - name: beat
       daemon: true # restarted after each successful run
+      stay_up: false # its runs may be shorter than a second
       max_failures: 0
       ephemeral: true
       min_duration: 50ms

@@ -4,6 +4,7 @@
 name: process
 max_failures: 2 # one failed process does not fail the task
 keep_logs: [greet] # in a service, its output is not discarded near the disk limit
+allow_users: [nobody] # this account may reach the sandbox, as far as its mode allows
 processes:
   - name: greet
     cmdline: test "$GREETING" = "good morning"

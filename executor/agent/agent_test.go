@@ -24,11 +24,14 @@ func TestConversation(t *testing.T) {
 	for name, start := range map[string]func(*agentServer) Config{
 		"protobuf": func(a *agentServer) Config { a.Start(); return Config{Endpoint: a.address()} },
 		"JSON":     func(a *agentServer) Config { a.Start(); return Config{Endpoint: a.address(), JSON: true} },
-		"https":    func(a *agentServer) Config { a.StartTLS(); return Config{Endpoint: a.address(), Secure: true} },
+		"https": func(a *agentServer) Config {
+			a.StartTLS()
+			return Config{Endpoint: a.address(), Secure: true, TLS: TLS{SkipVerify: true}}
+		},
 		"https, with the defaults of Mesos": func(a *agentServer) Config {
 			a.TLS = certs.MesosDefaults()
 			a.StartTLS()
-			return Config{Endpoint: a.address(), Secure: true}
+			return Config{Endpoint: a.address(), Secure: true, TLS: TLS{SkipVerify: true}}
 		},
 		"https, verified": func(a *agentServer) Config {
 			a.StartTLS()
@@ -36,7 +39,7 @@ func TestConversation(t *testing.T) {
 			if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.Certificate().Raw}), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			return Config{Endpoint: a.address(), Secure: true, TLS: TLS{Verify: true, CAPath: ca}}
+			return Config{Endpoint: a.address(), Secure: true, TLS: TLS{CAPath: ca}}
 		},
 		"a socket": func(a *agentServer) Config {
 			address := dir + "/agent.sock"
@@ -117,9 +120,9 @@ func TestUntrustedCertificate(t *testing.T) {
 	a.StartTLS()
 	a.Config.ErrorLog = nil
 	for name, c := range map[string]TLS{
-		"the system's authorities":  {Verify: true},
-		"a directory without any":   {Verify: true, CAPath: t.TempDir()},
-		"authorities that are gone": {Verify: true, CAPath: "/nonexistent"},
+		"the system's authorities":  {},
+		"a directory without any":   {CAPath: t.TempDir()},
+		"authorities that are gone": {CAPath: "/nonexistent"},
 	} {
 		c := open(t, Config{Endpoint: a.address(), Secure: true, TLS: c})
 		c.Subscribe(&executor.Call_Subscribe{})
@@ -221,8 +224,8 @@ func TestFromEnvironment(t *testing.T) {
 	if !c.Secure {
 		t.Error("Secure = false, want true")
 	}
-	if !c.TLS.Verify {
-		t.Error("TLS.Verify = false, want true")
+	if c.TLS.SkipVerify {
+		t.Error("TLS.SkipVerify = true, want false")
 	}
 	if c.TLS.CAPath != "/ca" {
 		t.Errorf(`TLS.CAPath = %q, want "/ca"`, c.TLS.CAPath)

@@ -10,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/mesosapi"
 )
 
-// Config locates the agent and identifies the executor. Zero values select the Mesos defaults.
+// Config locates the agent and identifies the executor. Zero values, except in TLS, select the Mesos defaults.
 type Config struct {
 	Endpoint    string // host:port, from MESOS_AGENT_ENDPOINT
 	Socket      string // from MESOS_DOMAIN_SOCKET; overrides Endpoint
@@ -22,6 +22,10 @@ type Config struct {
 	FrameworkID string
 	ExecutorID  string
 	Log         func(format string, args ...any) // nil: nothing is logged
+
+	// VerifyImplied is true if TLS verifies the agent only because the agent requires client
+	// certificates, from which Mesos infers that too.
+	VerifyImplied bool
 }
 
 // TLS holds the certificate settings.
@@ -46,10 +50,15 @@ func FromEnvironment(getenv func(name string) string) Config {
 	}
 	if enabled("ENABLED") {
 		c.Secure = true
+		verify := enabled("VERIFY_SERVER_CERT") || enabled("VERIFY_CERT")
+		c.VerifyImplied = !verify && (enabled("REQUIRE_CLIENT_CERT") || enabled("REQUIRE_CERT"))
 		c.TLS = TLS{
-			Verify: enabled("VERIFY_SERVER_CERT") || enabled("VERIFY_CERT"),
-			CAPath: cmp.Or(getenv(prefix+"CA_FILE"), getenv(prefix+"CA_DIR")),
-			Cert:   getenv(prefix + "CERT_FILE"), Key: getenv(prefix + "KEY_FILE"),
+			SkipVerify: !verify && !c.VerifyImplied,
+			ReverseDNS: true, // as in Mesos
+			CAPath:     cmp.Or(getenv(prefix+"CA_FILE"), getenv(prefix+"CA_DIR")),
+			CASetting:  prefix + "CA_FILE",
+			Cert:       getenv(prefix + "CERT_FILE"),
+			Key:        getenv(prefix + "KEY_FILE"),
 		}
 	}
 	c.Endpoint = cmp.Or(c.Endpoint, endpoint)

@@ -1,7 +1,6 @@
 package announce
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -45,12 +44,12 @@ type ACLEntry struct {
 
 // ReadAuth reads an Auth file. Errors name the file but never include its secrets.
 func ReadAuth(path string) (*Auth, error) {
-	data, err := safefile.ReadLimited(path, safefile.MaxConfigSize)
+	data, err := safefile.ReadText(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the ZooKeeper credentials: %w", err)
 	}
 	var a Auth
-	d := json.NewDecoder(bytes.NewReader(data))
+	d := json.NewDecoder(strings.NewReader(data))
 	d.DisallowUnknownFields()
 	if err = d.Decode(&a); err == nil {
 		err = a.validate()

@@ -41,7 +41,7 @@ func TestExitStatus(t *testing.T) {
 
 // All errors are reported together, and the other settings still apply.
 func TestParseSettings(t *testing.T) {
-	env := []string{"DEWAR_MOST_SNOOZE=72h", "DEWAR_PATH=/opt/bin", "DEWAR_ANNOUNCE_EARLY=1", "DEWAR_VERSION=12", "DEWAR_LOGGER_BACKUPS=few"}
+	env := []string{"DEWAR_MAX_SNOOZE=72h", "DEWAR_PATH=/opt/bin", "DEWAR_ANNOUNCE_EARLY=1", "DEWAR_VERSION=12", "DEWAR_LOGGER_BACKUPS=few"}
 	got, err := parseSettings([]string{
 		"--path", "/bin", "--logger-mode=rotate", "--logger-size", "5MB", "--json", "/the/task", "--stop-timeout=soon",
 		"--logger-destination", "floor", "--anounce-early", "--hostname", "h", "more", "--libexec",

@@ -3,6 +3,8 @@ package daemon
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/config"
@@ -17,9 +19,7 @@ func parseSettings(args, environ []string) (settings, error) {
 	p := parser{options: make(map[string]option), specified: make(map[string]bool)}
 	for _, c := range sections() {
 		for _, o := range c.options {
-			for _, name := range config.Names(o.name) {
-				p.options[name] = o
-			}
+			p.options[o.name] = o
 		}
 	}
 	p.parseArgs(args)
@@ -27,15 +27,17 @@ func parseSettings(args, environ []string) (settings, error) {
 		p.dir = protocol.ContainerDir(environ)
 		p.underMesos = p.dir != ""
 	}
+	p.rejectRenamedFlags()
 	p.parseEnvAndFile(environ)
 	return p.settings, errors.Join(p.errs...)
 }
 
 type parser struct {
 	settings
-	options   map[string]option
-	specified map[string]bool
-	errs      []error
+	options      map[string]option
+	specified    map[string]bool
+	renamedFlags []string // the flags among the arguments that are keys of renamedSettings
+	errs         []error
 }
 
 func (p *parser) errorf(format string, args ...any) {
@@ -46,7 +48,7 @@ func (p *parser) parseArgs(args []string) {
 	for ; len(args) > 0; args = args[1:] {
 		name, isFlag := strings.CutPrefix(args[0], "--")
 		name, value, hasValue := strings.Cut(name, "=")
-		o, known := p.options[name]
+		o, known := p.options[p.migrateFlag(name)]
 		if !known {
 			o, known = p.thermosOption(name)
 		}
@@ -58,7 +60,7 @@ func (p *parser) parseArgs(args []string) {
 			p.errorf("unexpected argument %s; usage: dewar-executor [flags] [TASK_DIR]", task.Quote(args[0]))
 			continue
 		case !known:
-			p.errorf("unknown flag --%s%s", name, p.suggestion(name))
+			p.reportUnknownFlag(name)
 			continue
 		case !hasValue && o.placeholder == "":
 			value = "true"
@@ -89,13 +91,10 @@ func (p *parser) trySet(o option, value string) error {
 	return err
 }
 
-func (p *parser) suggestion(name string) string {
-	var names []string
-	for _, o := range p.options {
-		names = append(names, o.name)
+func (p *parser) reportUnknownFlag(name string) {
+	hint := ""
+	if nearest := task.Nearest(name, slices.Sorted(maps.Keys(p.options))); nearest != "" {
+		hint = "; did you mean --" + nearest + "?"
 	}
-	if n := task.Nearest(name, names); n != "" {
-		return "; did you mean --" + n + "?"
-	}
-	return ""
+	p.errorf("unknown flag --%s%s", name, hint)
 }

@@ -34,7 +34,7 @@ func (p *parser) parseEnvAndFile(environ []string) {
 	if err = errors.Join(err, config.FromFile(options, file)); err != nil {
 		p.errs, p.settings = append(p.errs, err), before
 		p.configErr = err
-		if file, err = config.Load(task.Dir(p.dir).Settings()); !errors.Is(err, fs.ErrNotExist) {
+		if file, err = loadSavedSettings(task.Dir(p.dir)); !errors.Is(err, fs.ErrNotExist) {
 			p.errs = append(p.errs, err, config.FromFile(options, file))
 		}
 	}

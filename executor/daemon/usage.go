@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/config/manual"
 )
 
@@ -17,7 +16,7 @@ command is:
     arguments: [dewar-shim, --, /usr/bin/dewar-executor, FLAG…]
 
 Every flag can also be set in the environment (DEWAR_STOP_TIMEOUT for --stop-timeout) or in the
---config file. While that file is invalid, new Mesos tasks fail to start and running tasks keep
+--config file. While that file is invalid, new tasks fail to start and running tasks keep
 their current settings.`
 
 const exitStatusHelp = `Exit status: 0 the task finished and its status was reported, or another supervisor took over;
@@ -57,10 +56,6 @@ func manualPage() manual.Command {
 				option.Default = []string{o.defaultValue}
 			}
 			m.Options = append(m.Options, option)
-			for _, alias := range config.Names(o.name)[1:] {
-				option.Name, option.AliasOf = alias, o.name
-				m.Options = append(m.Options, option)
-			}
 		}
 	}
 	return m

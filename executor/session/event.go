@@ -47,6 +47,8 @@ type (
 		Message   string            // a sentence for the framework
 		HostFault bool              // the task is not the cause, and may run on another host
 		Vanished  map[string]string // see health.VanishedLabel; only with HostFault
+
+		UnsupportedFormat bool // see health.UnsupportedFormatLabel; only without HostFault
 	}
 
 	// PullStarted means that the task's images and artifacts are being fetched. TaskRead,

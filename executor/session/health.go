@@ -52,10 +52,10 @@ func urgentFields(status *mesos.TaskStatus) health.Summary {
 	return urgent
 }
 
-// withoutDetail returns a status's health summary with only its brief reason.
+// withoutDetail returns a status's health summary with its problem, but without the text, which has the details.
 func withoutDetail(status *mesos.TaskStatus) health.Summary {
 	s, _ := summaryOf(status)
-	s.Reason = s.BriefReason()
+	s.Reason = ""
 	return s
 }
 

@@ -70,6 +70,11 @@ func (e TaskInvalid) apply(s *Session) {
 		s.reportEnd(mesos.TASK_LOST, mesos.REASON_CONTAINER_LAUNCH_FAILED, e.Message, e.HostFault, labels...)
 		return
 	}
+	if e.UnsupportedFormat {
+		label := mesos.Label{Key: health.UnsupportedFormatLabel, Value: new("true")}
+		s.reportEnd(mesos.TASK_FAILED, mesos.REASON_TASK_INVALID, e.Message, false, label)
+		return
+	}
 	s.finish(mesos.TASK_FAILED, mesos.REASON_TASK_INVALID, e.Message)
 }
 

@@ -13,9 +13,12 @@ import (
 func TestChangingCheckOutput(t *testing.T) {
 	f := newFixture()
 	f.play("started,subscribed,launch t1,task-read grace=30s")
+	failedProbe := func(process string) health.Problem {
+		return health.Problem{Kind: health.ProbeFailed, Process: process, Check: "readiness"}
+	}
 	var summary health.Summary
 	for i := range 360 {
-		summary.Reason = fmt.Sprintf("check web/readiness is failing: HTTP status 503 (output: request %d)", i)
+		summary.SetProblem(failedProbe("web"), fmt.Sprintf("HTTP status 503 (output: request %d)", i))
 		f.report(summary)
 		f.play("wait 10s")
 	}
@@ -24,8 +27,8 @@ func TestChangingCheckOutput(t *testing.T) {
 	}
 	f.play("wait 320s")
 	f.checkLastUpdate(t, mesos.TASK_RUNNING, summary)
-	for _, reason := range []string{"check db/readiness is failing: timeout", "check db/readiness is failing: HTTP status 404"} {
-		summary.Reason = reason
+	for _, result := range []string{"timeout", "HTTP status 404"} {
+		summary.SetProblem(failedProbe("db"), result)
 		f.report(summary)
 		f.play("wait 5s")
 		f.checkLastUpdate(t, mesos.TASK_RUNNING, summary)

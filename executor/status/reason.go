@@ -1,7 +1,6 @@
 package status
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,65 +17,64 @@ func refineReason(m *machine.Machine, summary *health.Summary) {
 	switch {
 	case summary.Ready:
 	case len(m.Unkillable) > 0:
-		summary.Reason = describeUnkillable(m.Unkillable)
+		summary.SetProblem(health.Problem{Kind: health.Unkillable}, describeUnkillable(m.Unkillable))
 		summary.Cause = health.CauseUnkillable
 	case summary.Stopping || summary.Restart.Request().Waiting():
 	case m.DiskFull():
-		summary.Reason = describeFullDisk(m)
+		probe, result := findProbeProblem(m, m.Health().Problem())
+		summary.SetProblem(health.Problem{Kind: health.DiskFull}, "")
+		if probe.Kind != "" {
+			summary.Reason = health.DescribeFullDisk(probe.Describe(result))
+		}
 		summary.Cause = health.CauseOther
 	case summary.Cause == health.CauseCheck:
-		summary.Reason = cmp.Or(describeCheck(m, m.Health().Check()), summary.Reason)
-	}
-}
-
-// describeFullDisk returns a Reason for a task on a full disk. It also names a check that keeps the
-// task from being ready, because that may fail for another cause.
-func describeFullDisk(m *machine.Machine) string {
-	if cause := m.Health().Check(); cause.Check != "" {
-		if check := describeCheck(m, cause); check != "" {
-			return "the disk is full, and " + check
+		if probe, result := findProbeProblem(m, summary.Problem); probe.Kind != "" {
+			summary.SetProblem(probe, result)
 		}
 	}
-	return "the disk is full, so no process can start; free up space on the host"
 }
 
-// describeCheck returns a Reason with the result of the check that is the cause, or "" if there is none.
-func describeCheck(m *machine.Machine, cause machine.CheckID) string {
-	// The check has no result while it waits for a startup check.
-	sibling := ""
+// findProbeProblem returns the probe that explains the problem of a check, with its result. It returns
+// the zero value if there is none.
+func findProbeProblem(m *machine.Machine, cause health.Problem) (probe health.Problem, result string) {
+	if cause.Check == "" {
+		return health.Problem{}, ""
+	}
 	for c := range m.CheckStates() {
-		name := "check " + machine.CheckID{Process: c.Process, Check: c.Name}.String() + " "
-		switch problem := describeLastProbe(c.State); {
-		case problem == "" || c.Process != cause.Process:
-		case c.Name != cause.Check:
-			sibling = cmp.Or(sibling, name+problem)
+		kind, description := describeLastProbe(c.State)
+		found := health.Problem{Kind: kind, Process: c.Process, Check: c.Name}
+		switch {
+		case kind == "" || c.Process != cause.Process:
+		case c.Name != cause.Check: // the check has no result while it waits for a startup check
+			if probe.Kind == "" {
+				probe, result = found, description
+			}
 		case c.Action != task.NoAction && c.State.Judged.Verdict == judge.Unhealthy:
-			return "" // see Summary.Fails; the status message has the result
+			return health.Problem{}, "" // see Summary.Fails; the status message has the result
 		default:
-			return name + problem
+			return found, description
 		}
 	}
-	return sibling
+	return probe, result
 }
 
-// describeLastProbe completes a sentence about a check that is not healthy, if its latest probe
-// explains that. s may be nil.
-func describeLastProbe(s *machine.CheckState) string {
+// describeLastProbe returns the latest probe of a check that is not healthy, if it explains that. s may be nil.
+func describeLastProbe(s *machine.CheckState) (kind health.ProblemKind, description string) {
 	if s == nil || s.Judged.Verdict == judge.Healthy {
-		return ""
+		return "", ""
 	}
 	for _, result := range slices.Backward(s.Results) {
 		switch {
 		case result.Outcome == judge.Snoozed:
 		case result.Reason == "":
-			return ""
+			return "", ""
 		case result.Outcome == judge.Inconclusive:
-			return "is inconclusive: " + result.Describe()
+			return health.ProbeInconclusive, result.Describe()
 		default:
-			return "is failing: " + result.Describe()
+			return health.ProbeFailed, result.Describe()
 		}
 	}
-	return ""
+	return "", ""
 }
 
 // describeUnkillable names the first of the processes, without its arguments, which may hold secrets.
@@ -84,7 +82,7 @@ func describeUnkillable(processes []machine.UnkillableProcess) string {
 	const maxProgramSize = 100 // leaves room for the advice
 	first := processes[0]
 	program, _, _ := strings.Cut(first.Command, " ")
-	description := fmt.Sprintf("%s: process %d (%s) is blocked in the kernel", health.ReasonUnkillable, first.Pid, text.Truncate(program, maxProgramSize))
+	description := fmt.Sprintf("process %d (%s) is blocked in the kernel", first.Pid, text.Truncate(program, maxProgramSize))
 	if first.Channel != "" {
 		description += " in " + first.Channel
 	}

@@ -41,14 +41,14 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 		setTerminalStatus(&s, m, req)
 		summary.HostFault = summary.HostFault || killedWithAgent(m)
 	default:
-		setActiveStatus(&s, m, req)
+		summary.FailingCheck = setActiveStatus(&s, m, req).String()
 		refineReason(m, &summary)
 	}
 	if m.Kill != nil && m.Kill.Shutdown {
 		addLabel(&s, health.ShutdownLabel, "true")
 	}
 	if !req.Plain {
-		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &summary.LastFailure.Exit, &summary.LastFailure.Output} {
+		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &summary.LastFailure.Exit, &summary.LastFailure.Output, &summary.LastFailure.StopReason} {
 			*field = text.RedactURLs(*field)
 		}
 		addLabel(&s, health.Label, summary.Encode())
@@ -71,11 +71,12 @@ func encodeIdentities(volumes []taskinfo.StorageVolume) string {
 
 // setActiveStatus fills in the status of a task that has not ended. An unhealthy Dewar task is STARTING,
 // because it may never have been healthy. If RUNNING was reported before, the session changes that
-// to RUNNING.
-func setActiveStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Request) {
+// to RUNNING. It returns the check that the message is about, or the zero value.
+func setActiveStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Request) machine.CheckID {
 	v := summarizeVerdicts(m, req.Plain)
 	if m.Unhealthy != nil {
 		v.hasChecks, v.failing, v.reason = true, true, m.Unhealthy.Reason
+		v.check = m.Unhealthy.CheckID
 	}
 	s.State = mesos.TASK_STARTING.Enum()
 	if m.HasStarted() && (req.Plain || !v.starting && !v.failing) {
@@ -109,6 +110,7 @@ func setActiveStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Requ
 	case hasResult(s.CheckStatus):
 		s.Reason = mesos.REASON_TASK_CHECK_STATUS_UPDATED.Enum()
 	}
+	return v.check
 }
 
 // AddNotApplied adds health.NotAppliedLabel to a status, unless description is empty.
@@ -124,12 +126,13 @@ func addLabel(s *mesos.TaskStatus, key, value string) {
 
 // verdicts summarizes the checks alone, for the state, the healthy field and ReadyLabel.
 type verdicts struct {
-	hasChecks    bool   // there are checks that can fail the task
-	starting     bool   // one of them has not passed yet
-	failing      bool   // one of them is failing
-	reason       string // which one is failing, and why
-	hasReadiness bool   // there are readiness checks
-	unready      bool   // one of them does not pass
+	hasChecks    bool            // there are checks that can fail the task
+	starting     bool            // one of them has not passed yet
+	failing      bool            // one of them is failing
+	check        machine.CheckID // which one is failing
+	reason       string          // a sentence about that
+	hasReadiness bool            // there are readiness checks
+	unready      bool            // one of them does not pass
 }
 
 // summarizeVerdicts evaluates the checks of a Dewar task by their verdicts. For a plain command each failure
@@ -154,6 +157,7 @@ func summarizeVerdicts(m *machine.Machine, plain bool) verdicts {
 			v.starting = v.starting || verdict == judge.Starting
 			if !v.failing && (verdict == judge.Unhealthy || plain && failures > 0) {
 				v.failing, v.reason = true, describeFailure(&c)
+				v.check = machine.CheckID{Process: c.Process, Check: c.Name}
 			}
 		}
 	}
@@ -165,11 +169,11 @@ func summarizeVerdicts(m *machine.Machine, plain bool) verdicts {
 
 // describeFailure returns a text such as "check web/liveness is failing: connection refused".
 func describeFailure(c *machine.CheckView) string {
-	msg := "check " + machine.CheckID{Process: c.Process, Check: c.Name}.String() + " is failing"
+	problem := health.Problem{Kind: health.CheckUnhealthy, Process: c.Process, Check: c.Name}
 	for i := len(c.State.Results) - 1; i >= 0; i-- {
 		if a := &c.State.Results[i]; a.Outcome == judge.Fail {
-			return msg + ": " + a.Reason
+			return problem.Describe(a.Reason)
 		}
 	}
-	return msg
+	return problem.Describe("")
 }

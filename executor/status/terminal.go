@@ -28,7 +28,12 @@ func setTerminalStatus(s *mesos.TaskStatus, m *machine.Machine, req *taskinfo.Re
 		s.Healthy = new(bool)
 	}
 	s.Limitation = limitation(reason, m)
-	s.Message = formatMessage(terminalMessage(m, req), req)
+	message := terminalMessage(m, req)
+	if stops := forcedStops(m); len(stops) > 0 && !req.Plain {
+		message = health.WithForcedStops(message, stops)
+		addLabel(s, health.ForcedStopsLabel, health.EncodeForcedStops(stops))
+	}
+	s.Message = formatMessage(message, req)
 	if _, run := m.FirstFailedProcess(); !req.Plain && run != nil && run.Tail != "" {
 		addLabel(s, StderrLabel, strings.ToValidUTF8(logscan.Redact(run.Tail), "?"))
 	}
@@ -111,20 +116,20 @@ func terminalMessage(m *machine.Machine, req *taskinfo.Request) string {
 			msg += "; " + phrase
 		}
 	}
-	if m.TaskState == machine.Killed && m.Kill != nil && !req.Plain {
-		msg = appendForcedStops(msg, m)
-	}
 	return msg
 }
 
-// appendForcedStops adds the processes that have run out of time since the task's stop was requested.
-func appendForcedStops(msg string, m *machine.Machine) string {
+// forcedStops describes the processes of a killed task that have run out of time since its stop was requested.
+func forcedStops(m *machine.Machine) (stops []string) {
+	if m.TaskState != machine.Killed || m.Kill == nil {
+		return nil
+	}
 	for _, p := range m.State().Processes {
 		if stop, ok := p.Last().ForcedStop(p.Name); ok && stop.Deadline > m.Kill.At.Boot {
-			msg = health.AppendForcedStop(msg, stop.Describe())
+			stops = append(stops, stop.Describe())
 		}
 	}
-	return msg
+	return stops
 }
 
 // plainCheckNames replaces the names of a plain command's checks by those in its TaskInfo.

@@ -52,6 +52,7 @@ func (r *reader) readAssignment() (err error) {
 	if l.Ports, err = r.bindPorts(l.Task.Announce, l.Ports, extra); err != nil {
 		return err
 	}
+	l.Private = l.Task.Has(task.PrivateData) || len(l.Task.AllowUsers) > 0
 	r.host.Defaults.applyLogger(&l.Task)
 	applyLimits(&l.Task, r.resources())
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/task"
 )
 
 // isThrift reports whether data starts like a struct in Thrift's binary encoding: a type, then
@@ -28,6 +29,9 @@ func (r *reader) fromAurora() ([]byte, error) {
 		return nil, err
 	}
 	a.Task.NoNewPrivs = false
+	if a.Service && a.Task.MayHaveTrailingSteps() {
+		a.Task.Behaviors = append(a.Task.Behaviors, task.IgnoreTrailingSteps)
+	}
 	for _, res := range r.info.GetExecutor().GetResources() { // Thermos and its task shared one limit
 		if limits := a.Task.Resources; res.Name == "mem" && limits != nil && limits.RAM > 0 {
 			limits.RAM += max(0, megabytes(res.GetScalar().GetValue())-minRAM)

@@ -26,8 +26,8 @@ var portMapTasks = map[string]string{
 	"check":    `{announce: {portmap: {health: http}}, health_check_config: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
 	"hook":     `{announce: {portmap: {health: 8080}}, lifecycle: {http: {}}, processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
 	"plain":    `{announce: {}, processes: [{name: p, cmdline: "echo {{thermos.ports[aurora]}}"}]}`,
-	"host":     `{storage: [{name: data, size: 1GB}], processes: [{name: p, cmdline: "echo {{task.address}} {{storage.data}}"}]}`,
-	"isolated": `{storage: [{name: data, size: 1GB}], isolation: {}, processes: [{name: p, cmdline: "echo {{storage.data}}"}]}`,
+	"host":     `{name: p, storage: [{name: data, size: 1GB}], processes: [{name: p, cmdline: "echo {{task.address}} {{storage.data}}"}]}`,
+	"isolated": `{name: p, storage: [{name: data, size: 1GB}], isolation: {}, processes: [{name: p, cmdline: "echo {{storage.data}}"}]}`,
 	"publish": `{announce: {portmap: {web: http}}, isolation: {network: private}, publish: {web: 80},
   processes: [{name: p, cmdline: "echo {{thermos.ports[http]}}"}]}`,
 }

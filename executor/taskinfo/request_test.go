@@ -146,6 +146,26 @@ func TestLongGrace(t *testing.T) {
 	}
 }
 
+func TestTrailingStepUnderAurora(t *testing.T) {
+	for first, want := range map[string]bool{"serve {{thermos.ports[http]}}": true, "fetch": false} {
+		assigned := wire.AssignedTask{AssignedPorts: map[string]int{"http": 31000}}
+		assigned.Task.IsService = true
+		assigned.Task.ExecutorConfig.Data = `{"task": {"name": "t", "constraints": [{"order": ["a", "b"]}],
+			"processes": [{"name": "a", "cmdline": "` + first + `"}, {"name": "b", "cmdline": "true"}]}}`
+		data, err := codec.Marshal(assigned)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o, err := Read(&mesos.TaskInfo{TaskID: mesos.TaskID{Value: "x"}, Data: data}, testHost())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := o.Launch.Task.Has(task.IgnoreTrailingSteps); got != want {
+			t.Errorf("after %q, the task ignores trailing steps: got %t, want %t", first, got, want)
+		}
+	}
+}
+
 func TestDeclaredGrace(t *testing.T) {
 	const minute = task.Duration(time.Minute)
 	assignment := func(wait string) []byte {

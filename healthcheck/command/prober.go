@@ -22,7 +22,8 @@ type prober struct {
 	mu     sync.Mutex
 	closed bool
 
-	rejections int // consecutive probes that failed with both versions of the secrets
+	secretFiles secretFiles
+	rejections  int // consecutive probes that failed with both versions of the secrets
 }
 
 // Prober returns a Prober that runs a command. The phase of its results is always
@@ -36,22 +37,28 @@ func (p *prober) Probe(deadline time.Time) healthcheck.Result {
 	if len(p.cmd.Spec.Secrets)+len(p.cmd.Spec.SecretFiles) > 0 {
 		return p.probeWithSecrets(deadline)
 	}
-	return p.probeOnce(deadline)
+	timeout := time.Until(deadline)
+	return p.resultOf(p.run(deadline), timeout, nil)
 }
 
-func (p *prober) probeOnce(deadline time.Time) healthcheck.Result {
-	timeout := time.Until(deadline)
-	r := p.run(deadline)
-	r.Output = p.maskSecrets(r.Output)
+// resultOf returns the result of a command that had the given timeout. It masks otherSecrets too. A probe that
+// passes masks nothing, so it has no excerpt if there are secrets.
+func (p *prober) resultOf(r Result, timeout time.Duration, otherSecrets [][]byte) healthcheck.Result {
+	switch {
+	case !r.OK():
+		r.Output = p.maskSecrets(r.Output, otherSecrets)
+	case p.cmd.Secrets != nil || p.cmd.SecretsToMask != nil:
+		r.Output = nil
+	}
 	return r.probeResult(timeout)
 }
 
 // maskSecrets returns the output of the command without the values of secrets.
-func (p *prober) maskSecrets(output []byte) []byte {
+func (p *prober) maskSecrets(output []byte, otherSecrets [][]byte) []byte {
 	if len(output) < mask.MinLength {
 		return output
 	}
-	values := p.cmd.Secrets
+	values := slices.Concat(p.cmd.Secrets, otherSecrets)
 	if p.cmd.SecretsToMask != nil {
 		values = slices.Concat(values, p.cmd.SecretsToMask())
 	}

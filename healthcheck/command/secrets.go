@@ -7,6 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/shim/spawn"
 )
 
@@ -17,8 +18,8 @@ func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
 	if first.Exit <= 0 || c.Secrets == nil { // it has succeeded, or did not exit by itself
 		return first
 	}
-	current := spawn.CurrentSecrets(&c.Spec, c.Secrets)
-	if slices.EqualFunc(c.Secrets, current, bytes.Equal) {
+	current := new(secretFiles).read(c.Spec, c.Secrets)
+	if areSameSecrets(c.Secrets, current) {
 		return first
 	}
 	c.Secrets = current
@@ -29,43 +30,102 @@ func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
 
 // probeWithSecrets probes a target whose secrets may have been replaced. The target may have kept
 // the old values or have been given the new ones, so the probe passes if the command succeeds with
-// either. p.cmd.Secrets holds the values that were last accepted.
+// either. p.cmd.Secrets holds the values that were last accepted. As long as those pass, no file is read.
 //
 // A rejection may use up the timeout. Failing probes therefore alternate which values they try
 // first, and a slow failure does not count until both have had their turn.
 func (p *prober) probeWithSecrets(deadline time.Time) healthcheck.Result {
 	halfway := deadline.Add(-time.Until(deadline) / 2)
-	current := spawn.CurrentSecrets(&p.cmd.Spec, p.cmd.Secrets)
+	if p.cmd.Secrets == nil { // the shim has not kept them
+		p.cmd.Secrets = p.secretFiles.read(p.cmd.Spec, nil)
+	}
+	if p.cmd.Secrets == nil {
+		return healthcheck.Result{Outcome: judge.Inconclusive, Phase: healthcheck.Exec, Reason: "timed out reading the secrets"}
+	}
+	if p.cmd.CurrentSecretsFirst || p.rejections%2 == 1 {
+		return p.probeCurrentFirst(deadline, halfway)
+	}
 	accepted := p.cmd.Secrets
-	if accepted == nil || slices.EqualFunc(accepted, current, bytes.Equal) {
-		p.cmd.Secrets = current
+	timeout := time.Until(deadline)
+	r := p.run(deadline)
+	if r.OK() || r.Canceled {
 		p.rejections = 0
-		return p.probeOnce(deadline)
+		return p.resultOf(r, timeout, nil)
 	}
-	candidates := [][][]byte{accepted, current}
-	acceptedIsLast := p.cmd.CurrentSecretsFirst || p.rejections%2 == 1
-	if acceptedIsLast {
-		slices.Reverse(candidates)
+	current := p.secretFiles.read(p.cmd.Spec, accepted)
+	failure := p.resultOf(r, timeout, current)
+	if areSameSecrets(accepted, current) {
+		p.rejections = 0
+		return failure
 	}
-	var failure healthcheck.Result // the result with the accepted values, if they are tried
-	for i, values := range candidates {
-		p.cmd.Secrets = values
-		result := p.probeOnce(deadline)
-		if result.Outcome == judge.OK {
-			p.rejections = 0
+	if time.Now().Before(halfway) {
+		if result := p.trySecrets(current, accepted, deadline); result.Outcome == judge.OK {
 			return result
 		}
-		if i == 0 || acceptedIsLast {
-			failure = result
-		}
-		if time.Now().After(halfway) {
-			break
-		}
 	}
-	p.cmd.Secrets = accepted
 	p.rejections++
-	if p.rejections == 1 && !acceptedIsLast && failure.Outcome == judge.Fail && time.Now().After(halfway) {
+	if p.rejections == 1 && failure.Outcome == judge.Fail && time.Now().After(halfway) {
 		return healthcheck.Inconclusive(failure, "a secret was replaced, and no time was left to try its new value")
 	}
 	return failure
+}
+
+// probeCurrentFirst tries the values in the files and then, until halfway, the accepted ones.
+func (p *prober) probeCurrentFirst(deadline, halfway time.Time) healthcheck.Result {
+	accepted := p.cmd.Secrets
+	current := p.secretFiles.read(p.cmd.Spec, accepted)
+	if areSameSecrets(accepted, current) {
+		p.rejections = 0
+		return p.trySecrets(accepted, nil, deadline)
+	}
+	result := p.trySecrets(current, accepted, deadline)
+	if result.Outcome != judge.OK && time.Now().Before(halfway) {
+		result = p.trySecrets(accepted, current, deadline)
+	}
+	if result.Outcome != judge.OK {
+		p.rejections++
+	}
+	return result
+}
+
+// trySecrets runs the command with values, which become the accepted ones if it passes. The result has
+// neither those nor otherSecrets.
+func (p *prober) trySecrets(values, otherSecrets [][]byte, deadline time.Time) healthcheck.Result {
+	accepted := p.cmd.Secrets
+	p.cmd.Secrets = values
+	timeout := time.Until(deadline)
+	result := p.resultOf(p.run(deadline), timeout, otherSecrets)
+	if result.Outcome == judge.OK {
+		p.rejections = 0
+	} else {
+		p.cmd.Secrets = accepted
+	}
+	return result
+}
+
+func areSameSecrets(a, b [][]byte) bool { return slices.EqualFunc(a, b, bytes.Equal) }
+
+// secretFiles reads the files of a command's secrets. Those may be on a network file system that hangs, and a
+// read cannot be interrupted, so it runs in a goroutine that may be abandoned. There is at most one.
+type secretFiles struct {
+	overdue chan [][]byte // gets the result of a read that has timed out; nil if there is none
+}
+
+// read is like spawn.CurrentSecrets, but returns fallback if the files do not respond. Only the first such
+// call waits.
+func (f *secretFiles) read(spec protocol.Spec, fallback [][]byte) [][]byte {
+	const readTimeout = time.Second
+	if f.overdue != nil && len(f.overdue) == 0 {
+		return fallback
+	}
+	f.overdue = nil
+	result := make(chan [][]byte, 1)
+	go func() { result <- spawn.CurrentSecrets(&spec, fallback) }()
+	select {
+	case values := <-result:
+		return values
+	case <-time.After(readTimeout):
+		f.overdue = result
+		return fallback
+	}
 }

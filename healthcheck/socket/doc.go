@@ -9,7 +9,8 @@
 //
 // Each probe has its own connection and a single absolute deadline, so a target that trickles
 // bytes gains no time. A response must be complete, except that a very large one is read only
-// up to a limit. A redirect counts as a response and is not followed.
+// up to a limit. A redirect is followed only on the same server, each on a new connection
+// (redirect.go); any other counts as a response.
 //
 // "localhost" means 127.0.0.1 and ::1. The address that last accepted a connection is tried
 // first, then the other. The request is sent once, to the address that accepted the connection.

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -113,17 +114,31 @@ func (p *httpProber) Probe(deadline time.Time) healthcheck.Result {
 	if !ok {
 		return result
 	}
-	return p.probe(deadline, config, func(conn *probeConn) healthcheck.Result {
-		defer p.applyDeadline(conn.plain, deadline)()
-		if _, err := conn.Write(p.request); err != nil {
-			return errorResult(healthcheck.Headers, err)
-		}
-		return p.readResponse(conn)
-	})
+	start := time.Now()
+	result, next := p.exchange(p.check, p.request, deadline, config)
+	if next != nil {
+		result = p.followRedirects(next, deadline, config)
+		result.Latency = time.Since(start)
+	}
+	return result
 }
 
-// readResponse reads the response, to its end if the result may still be OK.
-func (p *httpProber) readResponse(conn net.Conn) (result healthcheck.Result) {
+// exchange sends request, which was built from c, on a new connection. If the response is a redirect
+// to follow, it is not evaluated, and next is the check that follows it.
+func (p *httpProber) exchange(c *task.HTTPCheck, request []byte, deadline time.Time, config *tls.Config) (result healthcheck.Result, next *task.HTTPCheck) {
+	result = p.probe(deadline, config, func(conn *probeConn) (result healthcheck.Result) {
+		defer p.applyDeadline(conn.plain, deadline)()
+		if _, err := conn.Write(request); err != nil {
+			return errorResult(healthcheck.Headers, err)
+		}
+		result, next = p.readResponse(conn, c)
+		return result
+	})
+	return result, next
+}
+
+// readResponse reads the response to c, to its end if the result may still be OK. See exchange for next.
+func (p *httpProber) readResponse(conn net.Conn, c *task.HTTPCheck) (result healthcheck.Result, next *task.HTTPCheck) {
 	limited := &io.LimitedReader{R: conn, N: maxHeader}
 	response, err := p.readFinalHeader(bufio.NewReader(limited))
 	switch {
@@ -133,10 +148,13 @@ func (p *httpProber) readResponse(conn net.Conn) (result healthcheck.Result) {
 		err = errors.New("the server closed the connection without a response")
 	}
 	if err != nil {
-		return errorResult(healthcheck.Headers, err)
+		return errorResult(healthcheck.Headers, err), nil
 	}
 	limited.N += maxResponse - maxHeader
 	defer func() { result.Code = response.StatusCode }()
+	if next = p.redirectedCheck(c, response); next != nil {
+		return healthcheck.Result{Phase: healthcheck.Headers}, next
+	}
 	mismatch := p.statusMismatch(response.StatusCode)
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody))
 	if err == nil && mismatch == "" && p.check.Expect == "" {
@@ -146,13 +164,13 @@ func (p *httpProber) readResponse(conn net.Conn) (result healthcheck.Result) {
 	// not read the whole request.
 	unbounded := response.ContentLength < 0 && response.TransferEncoding == nil
 	if err != nil && mismatch == "" && limited.N > 0 && !(unbounded && errors.Is(err, syscall.ECONNRESET)) {
-		return errorResult(healthcheck.Body, err)
+		return errorResult(healthcheck.Body, err), nil
 	}
 	result = p.evaluate(mismatch, string(body))
 	if mismatch != "" {
 		result.RetryAfter = retryafter.Parse(response.Header, time.Now(), time.Second)
 	}
-	return result
+	return result, nil
 }
 
 func (p *httpProber) statusMismatch(code int) string {
@@ -167,26 +185,23 @@ func (p *httpProber) statusMismatch(code int) string {
 
 // evaluate compares the response with what the check expects.
 func (p *httpProber) evaluate(mismatch, body string) healthcheck.Result {
-	masked := p.process.maskSecrets(body)
-	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(masked)}
-	switch {
-	case mismatch != "":
-		result.Outcome = judge.Fail
-		result.Phase = healthcheck.Headers
-		result.Reason = mismatch
-	case p.check.Expect != "" && p.check.Method != http.MethodHead && !strings.EqualFold(strings.TrimSpace(body), strings.TrimSpace(p.check.Expect)):
-		result.Outcome = judge.Fail
-		got := task.Quote(abbreviate(masked))
-		if text.IsHTML(masked) {
-			got = "is an " + abbreviate(text.SummarizeHTML(masked))
-		}
-		result.Reason = fmt.Sprintf("response body %s, expected %s", got, task.Quote(abbreviate(p.check.Expect)))
-		if p.check.Expect == task.DefaultHTTP().Expect {
-			result.Reason += " (to accept any body, use path instead of endpoint)"
-		}
-		result.Reason = healthcheck.Clean(result.Reason)
+	ignoresBody := p.check.Expect == "" || p.check.Method == http.MethodHead
+	if mismatch == "" && (ignoresBody || strings.EqualFold(strings.TrimSpace(body), strings.TrimSpace(p.check.Expect))) {
+		return healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: p.process.passingExcerpt(body)}
 	}
-	return result
+	masked := p.process.maskSecrets(body)
+	if mismatch != "" {
+		return healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Headers, Reason: mismatch, Excerpt: healthcheck.Clean(masked)}
+	}
+	got := task.Quote(abbreviate(masked))
+	if text.IsHTML(masked) {
+		got = "is an " + abbreviate(text.SummarizeHTML(masked))
+	}
+	reason := fmt.Sprintf("response body %s, expected %s", got, task.Quote(abbreviate(p.check.Expect)))
+	if p.check.Expect == task.DefaultHTTP().Expect {
+		reason += " (to accept any body, use path instead of endpoint)"
+	}
+	return healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Body, Reason: healthcheck.Clean(reason), Excerpt: healthcheck.Clean(masked)}
 }
 
 // abbreviate shortens text that is quoted in a message.
@@ -199,14 +214,14 @@ var errMalformed = errors.New("invalid HTTP response")
 // readFinalHeader reads up to the body of the final response, skipping informational ones.
 func (p *httpProber) readFinalHeader(r *bufio.Reader) (*http.Response, error) {
 	for {
-		head, err := readHead(r)
+		head, err := p.readHead(r)
 		if err != nil {
 			return nil, err
 		}
 		combined := bufio.NewReader(io.MultiReader(strings.NewReader(head), r))
 		response, err := http.ReadResponse(combined, &http.Request{Method: p.check.Method})
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errMalformed, err)
+			return nil, fmt.Errorf("%w: %s", errMalformed, p.process.maskSecrets(err.Error()))
 		}
 		if response.StatusCode < 200 && response.StatusCode != http.StatusSwitchingProtocols {
 			continue
@@ -221,10 +236,10 @@ func (p *httpProber) readFinalHeader(r *bufio.Reader) (*http.Response, error) {
 }
 
 // readHead reads a status line and headers, and keeps only those that determine where the body
-// ends and when to retry. A server must not be considered unhealthy because http.ReadResponse
+// ends, when to retry and where to go next. A server must not be considered unhealthy because http.ReadResponse
 // rejects other headers, a repeated or unknown Transfer-Encoding, or chunks in HTTP/1.0.
-func readHead(r *bufio.Reader) (string, error) {
-	var status, length, chunked, timing string
+func (p *httpProber) readHead(r *bufio.Reader) (string, error) {
+	var status, length, chunked, others string
 	for {
 		line, err := r.ReadString('\n')
 		if err != nil {
@@ -234,17 +249,17 @@ func readHead(r *bufio.Reader) (string, error) {
 		version, rest, _ := strings.Cut(line, " ")
 		switch {
 		case status == "" && !strings.HasPrefix(version, "HTTP/1."):
-			return "", fmt.Errorf("%w: %s", errMalformed, task.Quote(abbreviate(line)))
+			return "", fmt.Errorf("%w: %s", errMalformed, task.Quote(abbreviate(p.process.maskSecrets(line))))
 		case status == "":
 			status = "HTTP/1.1 " + rest
 		case strings.TrimRight(line, "\r\n") == "":
-			return status + length + chunked + timing + "\r\n", nil
+			return status + length + chunked + others + "\r\n", nil
 		case strings.EqualFold(name, "Content-Length"):
 			length = line
 		case strings.EqualFold(name, "Transfer-Encoding") && strings.EqualFold(strings.TrimSpace(value), "chunked"):
 			chunked = line
-		case strings.EqualFold(name, "Retry-After"), strings.EqualFold(name, "Date"):
-			timing += name + ": " + text.Printable(strings.TrimSpace(value)) + "\r\n"
+		case strings.EqualFold(name, "Retry-After"), strings.EqualFold(name, "Date"), strings.EqualFold(name, "Location"):
+			others += name + ": " + text.Printable(strings.TrimSpace(value)) + "\r\n"
 		}
 	}
 }

@@ -196,21 +196,3 @@ func TestEndlessBody(t *testing.T) {
 		t.Errorf("the prober read %d bytes", n)
 	}
 }
-
-// The target of a redirect is not contacted.
-func TestRedirect(t *testing.T) {
-	other := listen(t, "tcp4", "127.0.0.1:0")
-	address := serveRaw(t, "HTTP/1.1 302 Found\r\nLocation: http://"+other.Addr().String()+"/health\r\nContent-Length: 0\r\n\r\n")
-	check := httpCheck(address)
-	expect(t, probeOnce(t, check, 5*time.Second), judge.Fail, "", "")
-	check.HTTP.Expect = ""
-	expect(t, probeOnce(t, check, 5*time.Second), judge.OK, "", "")
-	check.HTTP.Code = 200
-	expect(t, probeOnce(t, check, 5*time.Second), judge.Fail, "", "302")
-	if err := other.(*net.TCPListener).SetDeadline(time.Now().Add(50 * time.Millisecond)); err != nil {
-		t.Fatal(err)
-	}
-	if c, err := other.Accept(); err == nil {
-		t.Errorf("%s was contacted from %s", other.Addr(), c.RemoteAddr())
-	}
-}

@@ -45,11 +45,35 @@ func TestResultRevealsNothing(t *testing.T) {
 	})
 }
 
-func TestResponseIsJudgedBeforeMasking(t *testing.T) {
+func TestPassingProbeNeedsNoSecrets(t *testing.T) {
 	const value = "kettle-4471"
-	c := httpCheck(serveRaw(t, "HTTP/1.1 200 OK\r\n\r\n"+value))
-	c.HTTP.Expect = value
-	if result := probeIn(t, c, withSecret(value), 10*time.Second); result.Outcome != judge.OK || result.Excerpt != "xxxxx" {
-		t.Errorf("got %+v, want a success with a masked excerpt", result)
+	web := httpCheck(serveRaw(t, "HTTP/1.1 200 OK\r\n\r\n"+value))
+	web.HTTP.Expect = value
+	tcp := tcpCheck(serve(t, func(c net.Conn) { _, _ = io.WriteString(c, value) }))
+	tcp.TCP.Send = "\r\n"
+	tcp.TCP.Expect = value
+	process := socket.ProcessContext{SecretsToMask: func() [][]byte {
+		t.Error("a passing probe has read the secrets")
+		return nil
+	}}
+	for _, c := range []*task.Check{web, tcp} {
+		if result := probeIn(t, c, process, 10*time.Second); result.Outcome != judge.OK || result.Excerpt != "" {
+			t.Errorf("got %+v, want a success without an excerpt", result)
+		}
+	}
+}
+
+func TestInvalidResponseRevealsNothing(t *testing.T) {
+	const value = "plum-kettle-4471"
+	for _, response := range []string{
+		"ERR bad password " + value,
+		"ERR " + strings.Repeat(".", 45) + value, // the cut is within the value
+		"HTTP/1.1 " + value,
+		"HTTP/1.1 200 OK\r\nContent-Length: " + value,
+	} {
+		result := probeIn(t, httpCheck(serveRaw(t, response+"\r\n\r\n")), withSecret(value), 10*time.Second)
+		if result.Outcome != judge.Fail || !strings.Contains(result.Reason, "xxxxx") || strings.Contains(result.Reason, "plum") {
+			t.Errorf("%q: got %+v, want a failure with a masked reason", response, result)
+		}
 	}
 }

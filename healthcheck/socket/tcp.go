@@ -53,11 +53,10 @@ func (p *tcpProber) expectPrefix(conn net.Conn, want []byte) healthcheck.Result 
 			return result
 		}
 	}
-	masked := p.process.maskSecrets(string(got))
-	result := healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: healthcheck.Clean(masked)}
-	if !bytes.HasPrefix(got, want) {
-		result.Outcome = judge.Fail
-		result.Reason = healthcheck.Clean(fmt.Sprintf("received %s, expected %s", task.Quote(abbreviate(masked)), task.Quote(abbreviate(string(want)))))
+	if bytes.HasPrefix(got, want) {
+		return healthcheck.Result{Outcome: judge.OK, Phase: healthcheck.Body, Excerpt: p.process.passingExcerpt(string(got))}
 	}
-	return result
+	masked := p.process.maskSecrets(string(got))
+	reason := fmt.Sprintf("received %s, expected %s", task.Quote(abbreviate(masked)), task.Quote(abbreviate(string(want))))
+	return healthcheck.Result{Outcome: judge.Fail, Phase: healthcheck.Body, Reason: healthcheck.Clean(reason), Excerpt: healthcheck.Clean(masked)}
 }

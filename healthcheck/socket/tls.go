@@ -13,6 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -99,12 +100,13 @@ func (t *tlsLoader) refresh(pathFile *os.File) error {
 		return err
 	}
 	defer file.Close()
-	pem, err := io.ReadAll(io.LimitReader(file, maxSize))
+	data, err := io.ReadAll(io.LimitReader(file, maxSize))
 	if err != nil {
 		return err
 	}
+	pem, _ := text.Decode(data) // PEM allows anything outside its blocks
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
+	if !roots.AppendCertsFromPEM([]byte(pem)) {
 		return errors.New("no PEM certificate found") // or the file is only half written
 	}
 	t.config, t.loaded = t.config.Clone(), current // an earlier attempt may still use the old one

@@ -42,7 +42,7 @@ func serveTLS(t testing.TB, h http.Handler, http2 bool) (address, ca string) {
 	t.Cleanup(server.Close)
 	ca = filepath.Join(t.TempDir(), "ca.pem")
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
-	if err := os.WriteFile(ca, certificate, 0o600); err != nil {
+	if err := os.WriteFile(ca, append(certificate, 0), 0o600); err != nil { // programs in C may write a final NUL
 		t.Fatal(err)
 	}
 	return server.Listener.Addr().String(), ca

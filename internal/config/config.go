@@ -64,16 +64,14 @@ func FromEnvironment(options []Option, environ []string) error {
 	}
 	var errs []error
 	for i, o := range options {
-		for _, name := range Names(o.Name) {
-			variable := Variable(name)
-			value := env[variable]
-			if value == "" || options[i].Given {
-				continue
-			}
-			options[i].Given = true
-			if err := o.Set(value); err != nil {
-				errs = append(errs, InvalidValue(variable, value, err))
-			}
+		variable := Variable(o.Name)
+		value := env[variable]
+		if value == "" || o.Given {
+			continue
+		}
+		options[i].Given = true
+		if err := o.Set(value); err != nil {
+			errs = append(errs, InvalidValue(variable, value, err))
 		}
 	}
 	return errors.Join(errs...)
@@ -87,10 +85,8 @@ func FromFile(options []Option, f File) error {
 		names = append(names, o.Name)
 	}
 	var errs []error
-	seen := make(map[int]Entry) // by index in options
 	for _, e := range f.Entries {
-		i := slices.IndexFunc(options, func(o Option) bool { return slices.Contains(Names(o.Name), e.Name) })
-		previous, duplicate := seen[i]
+		i := slices.Index(names, e.Name)
 		switch {
 		case i < 0:
 			hint := ""
@@ -98,12 +94,9 @@ func FromFile(options []Option, f File) error {
 				hint = "; did you mean " + n + "?"
 			}
 			errs = append(errs, f.errorf(e.Line, "unknown setting %s%s", task.Quote(e.Name), hint))
-		case duplicate:
-			errs = append(errs, f.errorf(e.Line, "%s is already set on line %d, as %s", e.Name, previous.Line, previous.Name))
 		case !options[i].Given:
 			errs = append(errs, f.set(options[i], e))
 		}
-		seen[i] = e
 	}
 	return errors.Join(errs...)
 }

@@ -11,7 +11,7 @@ import (
 // otherVariables lists the variables that are not options: those read by dewar, those set for
 // task processes, and those used internally between Dewar's programs.
 const otherVariables = `
-	DEWAR_ROOT DEWAR_MESOS_ROOT DEWAR_LIBEXEC DEWAR_SCHEDULER DEWAR_TOKEN DEWAR_TOKEN_FILE DEWAR_CA_FILE DEWAR_AUTHORITY DEWAR_PATH
+	DEWAR_ROOT DEWAR_MESOS_ROOT DEWAR_LIBEXEC DEWAR_SCHEDULER DEWAR_TOKEN DEWAR_TOKEN_FILE DEWAR_CA_FILE DEWAR_PATH
 	DEWAR_TASK_ID DEWAR_PROCESS DEWAR_RUN DEWAR_PID DEWAR_STOP_REASON
 	DEWAR_SHIM_TUNED DEWAR_SHIM_SCAN DEWAR_BRAIN_RETRY DEWAR_BRAIN_WORKED DEWAR_SHUTDOWN_PATIENCE DEWAR_MAX_SUSPENSION`
 
@@ -22,9 +22,7 @@ func CheckSpelling(options []Option, environ []string) (warnings []string) {
 	var names []string
 	for _, o := range options {
 		names = append(names, strings.TrimPrefix(Variable(o.Name), "DEWAR_"))
-		for _, name := range Names(o.Name) {
-			known = append(known, Variable(name))
-		}
+		known = append(known, Variable(o.Name))
 	}
 	for _, e := range environ {
 		name, _, _ := strings.Cut(e, "=")

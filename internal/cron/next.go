@@ -46,6 +46,18 @@ func (s *Schedule) Next(after time.Time) time.Time {
 	}
 }
 
+// Translate returns a past due time as it is under the schedule's rules for its time zone. offset is
+// the UTC offset, in seconds, with which it was computed. If new rules have since set the clock back
+// further, the same wall clock time comes again, and must not be due twice. The result is never
+// earlier than due, and is due itself for a schedule that follows the clock.
+func (s *Schedule) Translate(due time.Time, offset int) time.Time {
+	back := time.Duration(offset)*time.Second - utcOffset(due.In(s.zone))
+	if s.wildcardTime || back <= 0 {
+		return due
+	}
+	return due.Add(back)
+}
+
 // periodEnd returns the next clock change in t's time zone, or the zero time if there is none.
 // On the last day of a leap year after 2037, ZoneBounds returns a past time; that day is then
 // treated as its own period.

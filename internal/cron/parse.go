@@ -68,4 +68,7 @@ func Zone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
+// Location returns the schedule's time zone, with the rules that it had when the schedule was parsed.
+func (s *Schedule) Location() *time.Location { return s.zone }
+
 func isWildcard(field string) bool { return field[0] == '*' || field[0] == '?' }

@@ -73,6 +73,9 @@ func (l *RecordLock) set(op string, lockType int16) error {
 	return nil
 }
 
+// Fd returns the descriptor of the lock file. Opening and closing another one would release the lock.
+func (l *RecordLock) Fd() int { return l.fd }
+
 // Close releases the lock.
 func (l *RecordLock) Close() error {
 	if err := syscall.Close(l.fd); err != nil {

@@ -53,7 +53,7 @@ func decodeQuotations(message string) string {
 // there is none.
 func (f Failure) QuoteOutput() string {
 	output := f.Output
-	if checkStopRE.MatchString(f.Process + " " + f.Exit) {
+	if rule, _ := f.Stop(); rule == StoppedByCheck {
 		output = loggedError(output)
 	}
 	if output == "" {

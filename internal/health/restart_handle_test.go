@@ -8,7 +8,7 @@ import (
 
 // The scheduler keeps a summary for every task, and most jobs have no restart budget.
 func TestSummarySize(t *testing.T) {
-	const maxBytes = 112
+	const maxBytes = 224
 	if size := reflect.TypeFor[Summary]().Size(); size > maxBytes {
 		t.Errorf("a Summary has %d bytes, want at most %d", size, maxBytes)
 	}

@@ -64,6 +64,3 @@ func plainText(s string) string {
 	s = escapedQuoteRE.ReplaceAllString(s, `"`)
 	return text.Printable(s)
 }
-
-// Describe returns the failure as a printable sentence, without its output.
-func (f Failure) Describe() string { return Reword(f.Process + " " + f.Exit) }

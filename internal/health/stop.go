@@ -16,7 +16,7 @@ const (
 )
 
 // StopRequest is a framework message that acts like a KILL, with details that a KILL cannot carry.
-// A KILL must follow it, because older executors ignore the message. Of several requests, the
+// A KILL must follow it, because Mesos may drop the message. Of several requests, the
 // first reason and the earliest deadlines apply.
 type StopRequest struct {
 	Task      string    `json:"task"`             // the Mesos task ID

@@ -47,14 +47,20 @@ type Summary struct {
 	// shim or an image pull that was killed.
 	HostFault bool `json:"host_fault,omitempty"`
 
-	// Cause is Reason for programs. It is zero for a task that is ready, stopping normally or has
-	// ended, and if the executor or the scheduler's log is older than version 0.6.
+	// Cause classifies Problem. It is zero for a task that is ready, stopping normally or has
+	// ended, and in summaries that were stored before version 0.6.
 	Cause Cause `json:"cause,omitempty" since:"6"`
 
-	// Reason explains in one line why the task is not Ready. The executor may add details
-	// after a colon, such as the output of a check. Only those may change merely because time
-	// passes.
+	// Problem is why the task is not Ready. Earlier releases did not set it, so read it with Why.
+	Problem Problem `json:"problem,omitzero" since:"12"`
+
+	// Reason is the text of Problem, in one line. The executor may add details, such as the output
+	// of a check. Only those may change merely because time passes.
 	Reason string `json:"reason,omitempty"`
+
+	// FailingCheck names the check that the message of the summary's status update is about, as
+	// Problem.CheckName does. Once the supervisor reacts to that check, Problem is only the consequence.
+	FailingCheck string `json:"failing_check,omitempty" since:"12"`
 
 	// Restarts counts how often non-ephemeral processes were started again after a failure.
 	// It never decreases.
@@ -76,22 +82,36 @@ type Summary struct {
 	Restart RestartHandle `json:"restart,omitzero" since:"3"`
 }
 
-// Failure describes a failed run of a process.
-type Failure struct {
-	Process string `json:"process"`
-
-	// Exit completes a sentence that starts with the process name, for example
-	// "exited with status 1".
-	Exit string `json:"exit"`
-
-	// Output is the last line of stderr or stdout, or both with labels. It is untrusted text.
-	Output string `json:"output,omitempty"`
+// SetProblem makes p the reason why the task is not ready. detail may be empty.
+func (s *Summary) SetProblem(p Problem, detail string) {
+	s.Problem = p
+	s.Reason = p.Describe(detail)
 }
 
-// BriefReason returns Reason without its details.
-func (s Summary) BriefReason() string {
-	brief, _, _ := strings.Cut(s.Reason, ": ")
-	return brief
+// Why returns the summary's problem, also if an earlier release has written it.
+func (s Summary) Why() Problem {
+	if s.Problem.Kind == "" {
+		return convertReason(s.Reason)
+	}
+	return s.Problem
+}
+
+// Fails reports whether the problem is an unhealthy check that has an action. process is empty for the
+// task-level check.
+func (s Summary) Fails(process, check string) bool {
+	if s.Problem.Kind == "" {
+		return oldReasonFails(s.Reason, process, check)
+	}
+	return s.Problem == Problem{Kind: CheckUnhealthy, Process: process, Check: check}
+}
+
+// ForLastRelease returns s without the fields that the log format of the last release lacks.
+func (s Summary) ForLastRelease() Summary {
+	s.Problem = Problem{}
+	s.FailingCheck = ""
+	s.LastFailure.StoppedBy = ""
+	s.LastFailure.StopReason = ""
+	return s
 }
 
 // Encode returns s as the value of Label. Long text fields are truncated.
@@ -122,7 +142,13 @@ func Decode(value string) (Summary, error) {
 // bounded returns s with every text field as valid UTF-8 of at most maxTextBytes.
 func (s Summary) bounded() Summary {
 	request := s.Restart.Request()
-	for _, field := range []*string{&s.Reason, &s.CrashLoop, &s.LastFailure.Process, &s.LastFailure.Exit, &s.LastFailure.Output, &request.Process, &request.Check} {
+	fields := []*string{
+		(*string)(&s.Problem.Kind), &s.Problem.Process, &s.Problem.Check, &s.Problem.Awaited,
+		&s.Reason, &s.FailingCheck, &s.CrashLoop,
+		&s.LastFailure.Process, &s.LastFailure.Exit, &s.LastFailure.Output, (*string)(&s.LastFailure.StoppedBy), &s.LastFailure.StopReason,
+		&request.Process, &request.Check,
+	}
+	for _, field := range fields {
 		*field = truncate(*field)
 	}
 	s.Restart = request.Handle()

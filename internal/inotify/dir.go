@@ -14,7 +14,7 @@ import (
 // pollInterval is how often a DirWatcher without inotify reports that anything may have changed.
 const pollInterval = 100 * time.Millisecond
 
-// DirWatcher watches one directory, also if other programs of the user have taken all inotify
+// DirWatcher watches a directory, also if other programs of the user have taken all inotify
 // instances or watches. It then polls, until it gets what it has lacked. Its methods must not be
 // called concurrently.
 type DirWatcher struct {
@@ -24,6 +24,7 @@ type DirWatcher struct {
 
 	watcher *Watcher // nil while the directory is polled
 	watch   int
+	missed  bool // a limit has prevented the watch of a further directory, so polling never ends
 }
 
 // WatchDir returns a DirWatcher for the events in mask.
@@ -41,12 +42,40 @@ func WatchDir(path string, mask uint32) (*DirWatcher, error) {
 
 // tryOpen starts to use inotify, unless a limit prevents that.
 func (d *DirWatcher) tryOpen() (err error) {
+	if d.missed {
+		return nil
+	}
 	d.watcher, d.watch, err = Open(d.path, d.mask)
 	if _, atLimit := errors.AsType[*limitError](err); atLimit {
 		return nil
 	}
 	return err
 }
+
+// Add watches a further directory, and returns the descriptor of that watch, or 0 if it is polled.
+func (d *DirWatcher) Add(path string, mask uint32) (watch int, err error) {
+	if d.watcher != nil {
+		watch, err = d.watcher.Add(path, mask|unix.IN_ONLYDIR)
+		if _, atLimit := errors.AsType[*limitError](err); !atLimit {
+			return watch, err
+		}
+	}
+	d.missed = true
+	err = d.Close()
+	d.watcher = nil
+	return 0, err
+}
+
+// Remove removes a watch that Add has returned.
+func (d *DirWatcher) Remove(watch int) error {
+	if d.watcher == nil {
+		return nil
+	}
+	return d.watcher.Remove(watch)
+}
+
+// IsAdded reports whether an event is about a directory of Add.
+func (d *DirWatcher) IsAdded(e Event) bool { return e.Watch > 0 && e.Watch != d.watch }
 
 // Wait is like Watcher.Wait. A poll has one event: IN_DELETE_SELF if the path no longer names the
 // directory, and otherwise IN_Q_OVERFLOW, which means that events may have been lost.
@@ -83,12 +112,7 @@ func (d *DirWatcher) isGone() bool {
 }
 
 // Unwatch removes the watch ahead of Close. Wait must not be called afterward.
-func (d *DirWatcher) Unwatch() error {
-	if d.watcher == nil {
-		return nil
-	}
-	return d.watcher.Remove(d.watch)
-}
+func (d *DirWatcher) Unwatch() error { return d.Remove(d.watch) }
 
 // Close releases the inotify instance, if there is one.
 func (d *DirWatcher) Close() error {

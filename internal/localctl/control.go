@@ -65,8 +65,7 @@ func roundTrip(conn net.Conn, command string) (result string, err error) {
 // queryTimeout limits how long a cluster may take to respond to a query.
 const queryTimeout = 5 * time.Second
 
-// TokenPrefix marks the tokens that local clusters generate for their owner. Clients of version 0.7
-// replace an outdated token only if it has this prefix.
+// TokenPrefix marks the tokens that local clusters generate for their owner.
 const TokenPrefix = "dewar-LOCAL"
 
 // Token returns the token for the scheduler at address (host:port). The token is empty unless a
@@ -91,7 +90,7 @@ func query(address, command string) (result string, sameUser bool) {
 		return "", false
 	}
 	result, err = roundTrip(conn, command)
-	if err != nil { // an older version, which lacks the command
+	if err != nil {
 		return "", false
 	}
 	return result, uid == os.Geteuid()

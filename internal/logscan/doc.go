@@ -12,13 +12,16 @@
 //     message, a line with Omission, and the last lines of the output.
 //   - The final output is what a run has written within the FinalOutputWindow.
 //
+// QuoteRun (quotation.go) is the way from a log to any report: it masks the run's secrets, and its result
+// selects and shortens the lines. Only a host calls it, because only a host has the secrets.
+//
 // runtimes.go has the tables of what runtimes print. error_line.go finds the error at the end of the
-// output, and reduces a stored excerpt to one or two lines. trace.go finds traces in any language, and
-// selects the lines of an excerpt. levels.go finds the error that precedes a shutdown in the final output.
-// logged_errors.go finds errors anywhere in a log, and repeats.go finds lines that repeat a message.
+// output, and reduces a stored excerpt (stored.go) to one or two lines. trace.go finds traces in any language,
+// and selects the lines of an excerpt. levels.go finds the error that precedes a shutdown in the final output.
+// logged_errors.go finds errors anywhere in a log, repeats.go lines that repeat a message, and probes.go
+// those that Dewar's own requests have caused.
 //
 // Every line that people see passes through Quote, and every other quotation through Redact (quote.go).
-// The values of secrets must be masked before either, with package mask.
 //
 // Quotations are stored, and older releases read them. A JSON log line therefore stays JSON, even if it
 // is shortened, until Quote decodes it (json.go).

@@ -58,7 +58,7 @@ func TestExcerpt(t *testing.T) {
 	} {
 		lines := strings.Split(strings.TrimSuffix(output, "\n"), "\n")
 		var got []string
-		for _, i := range Excerpt(lines, 3, func(int) bool { return true }) {
+		for _, i := range selectExcerpt(lines, 3, 0) {
 			got = append(got, lines[i])
 		}
 		if !slices.Equal(got, want) {
@@ -79,7 +79,7 @@ func TestPlaceOfSyntaxError(t *testing.T) {
 		for _, frames := range []int{1, 10} {
 			lines := strings.Split("starting\n"+c.head+"SyntaxError: no\n"+strings.Repeat(frame, frames)+"\nNode.js v20.19.0", "\n")
 			var excerpt []string
-			for _, i := range Excerpt(lines, 5, func(int) bool { return true }) {
+			for _, i := range selectExcerpt(lines, 5, 0) {
 				excerpt = append(excerpt, lines[i])
 			}
 			if got := Summarize(strings.Join(excerpt, "\n")); got != c.want {

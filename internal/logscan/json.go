@@ -96,6 +96,9 @@ func findError(fields []field) string {
 		}
 	}
 	for f := range fieldsNamed(fields, stackNames) {
+		if len(f.members()) > 0 { // the next loop searches those; encoding them at each level would take quadratic time
+			continue
+		}
 		if err := traceError(f.text()); isException(err) || strings.Contains(err, ": ") {
 			return err
 		}
@@ -133,7 +136,7 @@ func (e *entry) selectOthers(fields []field) (others []field) {
 	omitted := slices.Concat(messageNames, errorNames, exceptionNames, stackNames, contextNames)
 	for _, f := range fields {
 		if f.key != e.level.key && !slices.Contains(omitted, f.name()) {
-			others = append(others, f.flatten()...)
+			others = appendLeaves(others, f)
 		}
 	}
 	return slices.DeleteFunc(others, func(f field) bool {

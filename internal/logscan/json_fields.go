@@ -74,28 +74,35 @@ func fieldsNamed(fields []field, names []string) iter.Seq[field] {
 }
 
 // members returns the fields of an object, or of all objects in an array.
-func (f field) members() (members []field) {
-	switch value := f.value.(type) {
+func (f field) members() []field {
+	if members, isObject := f.value.([]field); isObject {
+		return members
+	}
+	return appendMembers(nil, f.value)
+}
+
+func appendMembers(members []field, value any) []field {
+	switch value := value.(type) {
 	case []field:
-		return value
+		return append(members, value...)
 	case []any:
 		for _, element := range value {
-			members = append(members, field{value: element}.members()...)
+			members = appendMembers(members, element)
 		}
 	}
 	return members
 }
 
-// flatten returns the members of a nested object with keys such as "attr.path", or else the field itself.
-func (f field) flatten() (leaves []field) {
+// appendLeaves appends the members of a nested object with keys such as "attr.path", or else the field itself.
+func appendLeaves(leaves []field, f field) []field {
 	const maxPrefixBytes = 64 // each leaf repeats it
 	members, isObject := f.value.([]field)
 	if !isObject {
-		return []field{f}
+		return append(leaves, f)
 	}
 	for _, member := range members {
 		member.key = text.Tail(f.key, maxPrefixBytes) + "." + member.key
-		leaves = append(leaves, member.flatten()...)
+		leaves = appendLeaves(leaves, member)
 	}
 	return leaves
 }

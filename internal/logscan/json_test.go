@@ -1,9 +1,11 @@
 package logscan
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestQuoteDecodesJSON(t *testing.T) {
@@ -85,6 +87,22 @@ func TestLongJSONLineKeepsItsCause(t *testing.T) {
 	}
 }
 
+func TestErrorInJSONKeepsItsDetails(t *testing.T) {
+	calls := strings.Repeat(`\n    at load (/srv/app/config.js:1:23)`, 8)
+	const settings = `Error: Invalid settings:\n  DATABASE_URL: Required\n  PORT: Expected number`
+	for err, want := range map[string]string{
+		settings + calls:              "no start: Error: Invalid settings: DATABASE_URL: Required PORT: Expected number",
+		`config\n` + settings + calls: "no start: config Error: Invalid settings: DATABASE_URL: Required PORT: Expected number",
+
+		`Error: no store\n\nCaused by:\n    0: connect\n    1: no db7` + calls:   "no start: Error: no store Caused by: 0: connect 1: no db7",
+		`TypeError: fetch failed` + calls + `\n  [cause]: Error: no db7` + calls: "no start: TypeError: fetch failed [cause]: Error: no db7",
+	} {
+		if got := Quote(`{"level":"error","msg":"no start","error":"` + err + `"}`); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 // Lines are repeats although their IDs and numbers differ, but not if they name different things.
 func TestFoldJSONLines(t *testing.T) {
 	lines := []string{
@@ -92,8 +110,8 @@ func TestFoldJSONLines(t *testing.T) {
 		`{"level":"warn","msg":"missing variable","name":"B","try":2,"conn_id":"def"}`,
 		`{"level":"warn","msg":"missing variable","name":"A","try":3,"conn_id":"ghi"}`,
 	}
-	want := []Folded{{Index: 1}, {Index: 2, Repeated: true}}
-	if got := FoldRepeats(lines, DecodedKey); !slices.Equal(got, want) {
+	want := []Line{{Text: lines[1]}, {Text: lines[2], Repeated: true}}
+	if got := FoldRepeats(SplitLines(strings.Join(lines, "\n"), time.Time{}), Line.Key); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -107,7 +125,26 @@ func TestCutKeepsEndOfField(t *testing.T) {
 	if got := Quote(line("4.1ms")); !strings.Contains(got, ": not a directory…") || !strings.HasSuffix(got, " status=500") {
 		t.Errorf("got %q, want the whole detail and the status", got)
 	}
-	if a, b := DecodedKey(line("4.1ms")), DecodedKey(line("978.66µs")); a != b {
+	if a, b := decodedKey(line("4.1ms")), decodedKey(line("978.66µs")); a != b {
 		t.Errorf("repeats have the keys %q and %q", a, b)
+	}
+}
+
+// The throughput must not depend on the depth.
+func BenchmarkQuoteNestedJSON(b *testing.B) {
+	for _, shape := range []struct{ name, open, close string }{
+		{"objects", `{"n":1,"a":`, "}"},
+		{"arrays", `[{"n":1},`, "]"},
+		{"stacks", `{"stack":`, "}"},
+	} {
+		for _, depth := range []int{500, 5000} {
+			line := `{"msg":"no start","a":` + strings.Repeat(shape.open, depth) + "1" + strings.Repeat(shape.close, depth) + "}"
+			b.Run(fmt.Sprint(shape.name, "/", depth), func(b *testing.B) {
+				b.SetBytes(int64(len(line)))
+				for b.Loop() {
+					Quote(line)
+				}
+			})
+		}
 	}
 }

@@ -2,7 +2,6 @@ package logscan
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -69,7 +68,7 @@ func levelOf(line string) level {
 		if l := levelOfWord(word, line); l != noLevel {
 			return l
 		}
-		isPlain := !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsLetter(r) })
+		isPlain := isPlainWord(word)
 		if isPlain && followsPlainWord {
 			break
 		}
@@ -98,34 +97,61 @@ func levelOfWord(word, line string) level {
 	return noLevel
 }
 
-// FinalError is the position of the error that a program has logged before it exited by itself.
-type FinalError struct {
+// levelsOf returns the level of each line. A name that is not known here counts as routine if it is in brackets, in
+// the place where an earlier line has its level: the same logger has written both.
+func levelsOf(lines []string) (levels []level) {
+	places := make(map[string]bool) // the text before a level, without the digits of its time
+	for _, line := range lines {
+		l := levelOf(line)
+		before, rest, _ := strings.Cut(line, "[")
+		name, _, isBracketed := strings.Cut(rest, "]")
+		switch {
+		case !isBracketed || before == "" || !isPlainWord(name):
+		case parseLevel(name) != noLevel:
+			places[withoutDigits(before)] = true
+		case l == noLevel && places[withoutDigits(before)]:
+			l = routineLevel
+		}
+		levels = append(levels, l)
+	}
+	return levels
+}
+
+func isPlainWord(word string) bool {
+	return !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsLetter(r) })
+}
+
+// finalError is the position of the error that a program has logged before it exited by itself.
+type finalError struct {
 	// First and Last are the lines to quote. They are equal, unless the error has several lines or is one of
 	// several in a row with the same level. A server often closes those with a line such as "Aborting".
 	First, Last int
 
-	// End is the line after the error and its stack trace. The lines from there on are the shutdown.
+	// End is the line after the error and its stack trace. The lines from there on are usually the shutdown,
+	// but the error may have been harmless, and the last line the cause: Go's log.Fatal writes at the level INFO
+	// if slog is the default logger.
 	End int
 }
 
-// FindFinalError uses the levels in a program's final output to tell its error from the shutdown after it.
-// isFinal reports whether a line was written within the FinalOutputWindow.
+// findFinalError uses the levels in a program's final output to tell its error from the shutdown after it.
+// The first oldLines precede the FinalOutputWindow.
 //
 // The last of the errors with the highest level applies, because some servers log a harmless one at every
 // start. ok is false if there is none, or if the output ends with a crash or with a line without a level: a
 // program that dies often bypasses its logger.
-func FindFinalError(lines []string, isFinal func(i int) bool) (e FinalError, ok bool) {
+func findFinalError(lines []string, oldLines int) (e finalError, ok bool) {
 	last := ErrorLine(lines)
-	if last < 0 || levelOf(lines[last]) == noLevel || endsWithCrash(lines) {
-		return FinalError{}, false
+	levels := append(make([]level, oldLines), levelsOf(lines[oldLines:])...)
+	if last < 0 || levels[last] == noLevel || endsWithCrash(lines) {
+		return finalError{}, false
 	}
 	highest := errorLevel
 	isOpen := false // no line with another level has followed e.First
 	for i, line := range lines {
-		if !isFinal(i) || strings.TrimSpace(line) == "" {
+		if i < oldLines || strings.TrimSpace(line) == "" {
 			continue
 		}
-		switch l := levelOf(line); {
+		switch l := levels[i]; {
 		case l > highest, l == highest && !isOpen, l == noLevel && ok && !isOpen && isException(line):
 			e.First = i
 			highest = max(highest, l)
@@ -139,76 +165,17 @@ func FindFinalError(lines []string, isFinal func(i int) bool) (e FinalError, ok 
 		}
 	}
 	if !ok {
-		return FinalError{}, false
-	}
-	if !isRoutine(lines[last]) { // it may be the cause, after a harmless error
-		e.End = max(e.End, last+1)
+		return finalError{}, false
 	}
 	logged := lines[e.First:e.End]
 	e.Last = e.End - 1
 	if i := ErrorLine(logged); i >= 0 {
 		e.Last = e.First + i
 	}
-	if endsWithCrash(logged) || DecodedKey(lines[e.First]) == DecodedKey(lines[e.Last]) {
+	if endsWithCrash(logged) || decodedKey(lines[e.First]) == decodedKey(lines[e.Last]) {
 		e.First = e.Last
 	}
 	return e, true
-}
-
-// isRoutine reports whether a line states a level below warning, and contains no error. A program may log the
-// cause of its exit at such a level, as Go's log.Fatal does when slog is the default logger.
-func isRoutine(line string) bool {
-	hasError := findError(parseObject(line)) != "" || hasErrorKey(line) || hasSystemError(line)
-	return levelOf(line) == routineLevel && !hasError
-}
-
-// hasErrorKey reports whether a line in logfmt has an error that is not empty.
-func hasErrorKey(line string) bool {
-	for word := range strings.FieldsSeq(line) {
-		key, value, _ := strings.Cut(word, "=")
-		isEmpty := slices.Contains([]string{"", `""`, "null", "nil", "<nil>"}, value)
-		if (key == "err" || key == "error") && !isEmpty {
-			return true
-		}
-	}
-	return false
-}
-
-// systemErrors are the texts of the errno values and resolver errors that commonly end a server.
-var systemErrors = []string{
-	"address already in use",
-	"broken pipe",
-	"cannot allocate memory",
-	"cannot assign requested address",
-	"connection refused",
-	"connection reset by peer",
-	"connection timed out",
-	"device or resource busy",
-	"disk quota exceeded",
-	"exec format error",
-	"file exists",
-	"input/output error",
-	"invalid argument",
-	"is a directory",
-	"network is unreachable",
-	"no route to host",
-	"no space left on device",
-	"no such device",
-	"no such file or directory",
-	"no such host",
-	"not a directory",
-	"operation not permitted",
-	"permission denied",
-	"read-only file system",
-	"resource temporarily unavailable",
-	"text file busy",
-	"too many open files",
-}
-
-// hasSystemError reports whether a line has one of systemErrors, in any case.
-func hasSystemError(line string) bool {
-	line = strings.ToLower(line)
-	return slices.ContainsFunc(systemErrors, func(text string) bool { return strings.Contains(line, text) })
 }
 
 // endsWithCrash reports whether the ErrorLine is the message of a crash or an exception.

@@ -1,7 +1,6 @@
 package logscan
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,39 +39,23 @@ func FindErrors(lines []string) (found [][]int) {
 	return found
 }
 
-// LastError returns the index of the line with the message of the last error in a log, or -1. An error
-// that only refers to an earlier exception gives way to that.
-func LastError(lines []string) int {
+// lastError returns the last result of FindErrors, or nil. An error that only refers to an earlier exception gives
+// way to that.
+func lastError(lines []string) []int {
 	found := FindErrors(lines)
 	if len(found) == 0 {
-		return -1
+		return nil
 	}
-	messageOf := func(indexes []int) int { return indexes[len(indexes)-1] }
-	last := messageOf(found[len(found)-1])
-	if matchesAny(summaryPatterns, strings.TrimSpace(lines[last])) {
+	messageOf := func(indexes []int) string { return lines[indexes[len(indexes)-1]] }
+	last := found[len(found)-1]
+	if matchesAny(summaryPatterns, strings.TrimSpace(messageOf(last))) {
 		for _, indexes := range slices.Backward(found) {
-			if isException(lines[messageOf(indexes)]) {
-				return messageOf(indexes)
+			if isException(messageOf(indexes)) {
+				return indexes
 			}
 		}
 	}
 	return last
-}
-
-// BeforeShutdown returns the number of lines of one stream that remain without what a run has written after
-// its stop signal. That is all of them if only blank ones precede the signal, because a program may flush its
-// buffered output only when it exits.
-func BeforeShutdown(lines []string, isAfterStop func(i int) bool) int {
-	n := 0
-	for i, line := range lines {
-		if isAfterStop(i) {
-			break
-		}
-		if strings.TrimSpace(line) != "" {
-			n = i + 1
-		}
-	}
-	return cmp.Or(n, len(lines))
 }
 
 // indentedExceptions returns the indexes of the first and last exception among the frames

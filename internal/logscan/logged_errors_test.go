@@ -21,11 +21,11 @@ Jan 03, 2027 4:28:38 PM org.apache.catalina.core.StandardContext startInternal
 		"thread 'worker' (7) panicked at src/main.rs:6:24:\ncannot reach db7\nserved": "cannot reach db7",
 	} {
 		lines := strings.Split(log, "\n")
-		if i := LastError(lines); i < 0 || lines[i] != want {
-			t.Errorf("got line %d of\n%s\nwant %q", i, log, want)
+		if got := lastError(lines); got == nil || lines[got[len(got)-1]] != want {
+			t.Errorf("got the lines %d of\n%s\nwant %q", got, log, want)
 		}
 	}
-	if i := LastError([]string{"served"}); i >= 0 {
-		t.Errorf("got line %d of a log without errors", i)
+	if got := lastError([]string{"served"}); got != nil {
+		t.Errorf("got the lines %d of a log without errors", got)
 	}
 }

@@ -3,19 +3,20 @@ package logscan
 import (
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// MaxQuoteBytes limits a quoted line.
-const MaxQuoteBytes = 2 << 10
+// maxQuoteBytes limits a quoted line.
+const maxQuoteBytes = 2 << 10
 
 // Quote returns a line of a program's output as every report shows it: redacted, printable and without
-// escape sequences, with only the LastUpdate of a progress bar, decoded if it is a JSON log line, and cut in
+// escape sequences, with only the lastUpdate of a progress bar, decoded if it is a JSON log line, and cut in
 // the middle if it is too long.
 func Quote(line string) string {
-	line = decode(Redact(LastUpdate(text.StripEscapes(line))))
-	return text.Printable(text.TruncateMiddle(line, MaxQuoteBytes))
+	line = decode(Redact(lastUpdate(text.StripEscapes(line))))
+	return text.Printable(text.TruncateMiddle(line, maxQuoteBytes))
 }
 
 // Redact hides the credentials of the URLs in a program's output, which must have no escape sequences. It
@@ -27,13 +28,12 @@ func Redact(output string) string {
 	return text.RedactURLs(output)
 }
 
-// LastUpdate returns the last text of a line that a program has redrawn with carriage returns, as a terminal
-// would show it. Other lines stay whole, because an error about a file with CRLF line endings contains a
-// few carriage returns too.
-func LastUpdate(line string) string {
-	const maxStrayReturns = 3
+// lastUpdate returns the last text of a line that a program has redrawn with carriage returns, as a terminal
+// would show it. Other lines stay whole, because an error that quotes values from a file with CRLF line
+// endings contains carriage returns too.
+func lastUpdate(line string) string {
 	line = strings.TrimRight(line, "\r")
-	if !strings.HasPrefix(line, "\r") && strings.Count(line, "\r") <= maxStrayReturns {
+	if !strings.HasPrefix(line, "\r") && !repeatsItself(line) {
 		return line
 	}
 	for _, update := range slices.Backward(strings.Split(line, "\r")) {
@@ -42,4 +42,29 @@ func LastUpdate(line string) string {
 		}
 	}
 	return ""
+}
+
+// repeatsItself reports whether most carriage returns in a line are between two texts with the same words.
+func repeatsItself(line string) bool {
+	const minReturns = 4
+	returns := strings.Count(line, "\r")
+	if returns < minReturns {
+		return false
+	}
+	keepWords := func(r rune) rune {
+		if unicode.IsLetter(r) || r == '%' {
+			return r
+		}
+		return -1
+	}
+	repeats := 0
+	previous := ""
+	for part := range strings.SplitSeq(line, "\r") {
+		words := strings.Map(keepWords, part)
+		if words != "" && words == previous {
+			repeats++
+		}
+		previous = words
+	}
+	return 2*repeats >= returns
 }

@@ -9,17 +9,12 @@ import (
 // clockRE matches a time of day, such as 03:17:02.481.
 var clockRE = regexp.MustCompile(`\d\d:\d\d:\d\d([.,]\d+)?`)
 
-// MessageKey returns a text that is equal for lines that repeat one message. It ignores times and, in
-// an error, all numbers, because servers add a PID or the number of a request. Other lines keep theirs,
-// which may be all that tells status 200 from 500.
-func MessageKey(line string) string { return keyOf(line, line) }
-
-// DecodedKey is like MessageKey, but ignores the fields of a JSON log line that Quote omits. In the others,
-// it ignores IDs, durations and numbers.
-func DecodedKey(line string) string {
+// decodedKey is like keyOf, but ignores the fields of a JSON log line that Quote omits. In the others, it ignores
+// IDs, durations and numbers.
+func decodedKey(line string) string {
 	e, ok := parseEntry(line)
 	if !ok {
-		return MessageKey(line)
+		return keyOf(line, line)
 	}
 	var key strings.Builder
 	key.WriteString(keyOf(line, e.summary()))
@@ -32,6 +27,9 @@ func DecodedKey(line string) string {
 	return key.String()
 }
 
+// keyOf returns a text that is equal for lines that repeat one message. It ignores times and, in
+// an error, all numbers, because servers add a PID or the number of a request. Other lines keep theirs,
+// which may be all that tells status 200 from 500.
 func keyOf(line, message string) string {
 	message = strings.TrimSpace(message)
 	if len(FindErrors([]string{strings.TrimSpace(line)})) == 0 {
@@ -49,25 +47,19 @@ func withoutDigits(s string) string {
 	}, s)
 }
 
-// Folded is the last of the lines that have one key.
-type Folded struct {
-	Index    int
-	Repeated bool
-}
-
 // FoldRepeats keeps only the last line with each key. Blank and indented lines all stay, because they
 // are part of a longer message, such as a stack trace.
-func FoldRepeats(lines []string, keyOf func(line string) string) (folded []Folded) {
+func FoldRepeats(lines []Line, keyOf func(Line) string) (folded []Line) {
 	positions := make(map[string]int) // in folded
-	for i, line := range slices.Backward(lines) {
-		if key := keyOf(line); key != "" && !isIndented(line) {
+	for _, line := range slices.Backward(lines) {
+		if key := keyOf(line); key != "" && !isIndented(line.plain()) {
 			if position, ok := positions[key]; ok {
 				folded[position].Repeated = true
 				continue
 			}
 			positions[key] = len(folded)
 		}
-		folded = append(folded, Folded{Index: i})
+		folded = append(folded, line)
 	}
 	slices.Reverse(folded)
 	return folded

@@ -116,9 +116,16 @@ func (conn *connection) roundTrip(kind string, call encoding.Marshaler) (*http.R
 	}
 	media := []string{p.Codec.Type.ContentType()}
 	r := &http.Request{
-		Method: http.MethodPost, URL: &p.URL, Header: http.Header{"Content-Type": media, "Accept": media, "User-Agent": {"dewar"}},
+		Method: http.MethodPost, URL: &p.URL, Header: http.Header{"Content-Type": media, "Accept": media},
 		ContentLength: int64(body.Len()), Body: io.NopCloser(&body),
 	}
+	return conn.send(kind, r)
+}
+
+// send sends a request with the peer's headers, and reads the headers of the response.
+func (conn *connection) send(kind string, r *http.Request) (*http.Response, error) {
+	p := conn.peer
+	r.Header.Set("User-Agent", "dewar")
 	maps.Copy(r.Header, p.Header)
 	if err := conn.SetDeadline(time.Now().Add(cmp.Or(p.Timeout, DefaultTimeout))); err != nil {
 		return nil, fmt.Errorf("send %s to the %s: %w", kind, p.Name, err)

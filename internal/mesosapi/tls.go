@@ -14,28 +14,30 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 )
 
-// TLS has the settings for authentication. The zero value accepts any certificate, which is also
-// the default of Mesos.
+// TLS has the settings for authentication. The zero value requires a certificate from one of the
+// system's CAs, for the host name or address that was dialed.
 type TLS struct {
-	Verify    bool   // the peer's certificate must be trusted, and valid for its address or a host name of it
-	CAPath    string // PEM file of CA certificates, or a directory of them; empty: the system's
-	Cert, Key string // PEM files with the client certificate and key, in case the peer requests them
+	SkipVerify bool   // accept any certificate
+	ReverseDNS bool   // also accept a certificate for a name that the peer's address resolves to
+	CAPath     string // PEM file of CA certificates, or a directory of them; empty: the system's
+	CASetting  string // how users set CAPath, for error messages
+	Cert, Key  string // PEM files with the client certificate and key, in case the peer requests them
 
 	Loader *mtls.Loader // if not nil, it is used instead of Cert and Key
 }
 
 // Config returns the configuration for connections to host; peerName names the peer in error
-// messages. Files are read only when they are needed, which is never the case with Mesos'
-// defaults.
+// messages. Files are read only when a handshake requires them.
 func (t TLS) Config(peerName, host string) *tls.Config {
 	return &tls.Config{
+		ServerName:             host,
 		MinVersion:             tls.VersionTLS12,
 		CipherSuites:           cipherSuites(),
 		NextProtos:             []string{"http/1.1"},
 		SessionTicketsDisabled: true,
 		InsecureSkipVerify:     true, // VerifyConnection verifies it
 		VerifyConnection: func(c tls.ConnectionState) error {
-			if !t.Verify {
+			if t.SkipVerify {
 				return nil
 			}
 			if err := t.verifyChain(c.PeerCertificates, host); err != nil {
@@ -69,9 +71,8 @@ func cipherSuites() []uint16 {
 	return append(ids, tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA)
 }
 
-// verifyChain checks a certificate as Mesos does: it must be valid for the address, or for a
-// host name that the address resolves to. The caller prefixes an error with the certificate's
-// name.
+// verifyChain checks that a certificate is trusted and valid for host. The caller prefixes an error
+// with the certificate's name.
 func (t TLS) verifyChain(chain []*x509.Certificate, host string) error {
 	roots, err := t.roots()
 	if err != nil {
@@ -82,19 +83,24 @@ func (t TLS) verifyChain(chain []*x509.Certificate, host string) error {
 		options.Intermediates.AddCert(c)
 	}
 	if _, err := chain[0].Verify(options); err != nil {
+		if errors.As(err, new(x509.UnknownAuthorityError)) && t.CASetting != "" {
+			return fmt.Errorf("is not trusted: %w; set %s to a file with the certificate of its CA", err, t.CASetting)
+		}
 		return fmt.Errorf("is not trusted: %w", err)
 	}
 	hostErr := chain[0].VerifyHostname(host)
 	if hostErr == nil {
 		return nil
 	}
-	names, _ := net.LookupAddr(host) // without names, the error about the address is returned
-	for _, name := range names {
-		if chain[0].VerifyHostname(name) == nil {
-			return nil
+	if t.ReverseDNS {
+		names, _ := net.LookupAddr(host) // without names, the error about the address is returned
+		for _, name := range names {
+			if chain[0].VerifyHostname(name) == nil {
+				return nil
+			}
 		}
 	}
-	return fmt.Errorf("does not match the host name: %w", hostErr)
+	return fmt.Errorf("does not match the host name: %w; issue one that includes %s", hostErr, host)
 }
 
 // roots returns nil for the system's certificates.
@@ -110,7 +116,7 @@ func (t TLS) roots() (*x509.CertPool, error) {
 		if info, err := os.Stat(path); err == nil && info.Size() > safefile.MaxConfigSize && path != t.CAPath {
 			return nil // a CA directory may also hold revocation lists, which can be large
 		}
-		pem, err := safefile.ReadLimited(path, safefile.MaxConfigSize)
+		pem, err := safefile.ReadPEM(path)
 		found = pool.AppendCertsFromPEM(pem) || found
 		return err
 	})

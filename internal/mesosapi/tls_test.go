@@ -59,7 +59,26 @@ func TestMesosCiphersAreOfferedLast(t *testing.T) {
 		return <-offers
 	}
 	want := slices.Concat(offerOf(&tls.Config{InsecureSkipVerify: true}), certs.MesosDefaults().CipherSuites)
-	if got := offerOf(TLS{}.Config("master", certs.Host)); !slices.Equal(got, want) {
+	if got := offerOf(TLS{SkipVerify: true}.Config("master", certs.Host)); !slices.Equal(got, want) {
 		t.Errorf("offered %x, want %x", got, want)
+	}
+}
+
+// A directory of CA certificates may have files that were saved on Windows, and some that are not text.
+func TestCADirectoryWithOtherEncodings(t *testing.T) {
+	server := httptest.NewTLSServer(nil) // only for its certificate
+	defer server.Close()
+	der := server.Certificate().Raw
+	dir := t.TempDir()
+	for name, data := range map[string][]byte{
+		"ca.der": der,
+		"ca.pem": append([]byte("\ufeff"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...),
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := (TLS{CAPath: dir}).roots(); err != nil {
+		t.Error(err)
 	}
 }

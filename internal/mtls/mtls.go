@@ -12,13 +12,13 @@ import (
 // Files holds the paths of PEM files: a certificate, its key, and the CA certificates.
 type Files struct{ Cert, Key, CAFile string }
 
-// LoadKeyPair is tls.LoadX509KeyPair with a limit on the size of each file.
+// LoadKeyPair is tls.LoadX509KeyPair for files that safefile.ReadPEM accepts.
 func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := safefile.ReadLimited(certFile, safefile.MaxConfigSize)
+	cert, err := safefile.ReadPEM(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := safefile.ReadLimited(keyFile, safefile.MaxConfigSize)
+	key, err := safefile.ReadPEM(keyFile)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
@@ -34,7 +34,7 @@ func LoadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 
 // loadCAs returns the certificates in a file. Like x509.CertPool, it skips what it cannot parse.
 func loadCAs(file string) ([]*x509.Certificate, error) {
-	data, err := safefile.ReadLimited(file, safefile.MaxConfigSize)
+	data, err := safefile.ReadPEM(file)
 	if err != nil {
 		return nil, err
 	}

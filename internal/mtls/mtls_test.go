@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,8 +20,10 @@ func TestConfigLimitsFileSizes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	data := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	mark := []byte("\ufeff") // as in two files from Windows that were concatenated
+	terminator := []byte{0}  // as programs in C write it
+	data := slices.Concat(mark, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}),
+		mark, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), terminator)
 	small, large := filepath.Join(t.TempDir(), "small.pem"), filepath.Join(t.TempDir(), "large.pem")
 	for path, data := range map[string][]byte{small: data, large: append(data, make([]byte, safefile.MaxConfigSize)...)} {
 		if err := os.WriteFile(path, data, 0o600); err != nil {

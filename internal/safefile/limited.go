@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/dewarhq/dewar/internal/text"
 )
 
 // MaxConfigSize is the maximum size in bytes of a file with settings, tokens, credentials or
@@ -28,6 +30,31 @@ func ReadLimited(path string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 	return ReadAllLimited(f, limit)
+}
+
+// ReadText reads a file of up to MaxConfigSize bytes like ReadLimited, and converts it with
+// text.Decode. The error is a *fs.PathError.
+func ReadText(path string) (string, error) {
+	data, err := ReadLimited(path, MaxConfigSize)
+	if err != nil {
+		return "", err
+	}
+	decoded, err := text.Decode(data)
+	if err != nil {
+		return "", &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return decoded, nil
+}
+
+// ReadPEM is ReadText for certificates and keys. It accepts bytes that are not text, such as a final
+// NUL, because PEM allows anything outside its blocks.
+func ReadPEM(path string) ([]byte, error) {
+	data, err := ReadLimited(path, MaxConfigSize)
+	if err != nil {
+		return nil, err
+	}
+	decoded, _ := text.Decode(data) // the text is complete even with an error
+	return []byte(decoded), nil
 }
 
 // ReadAllLimited reads an open file to its end. It returns a *fs.PathError if there are more

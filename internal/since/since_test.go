@@ -9,13 +9,6 @@ type mode string
 
 func (m mode) IsZero() bool { return m == "" || m == "default" }
 
-func (m mode) RequiredFormat() int {
-	if m == "new" {
-		return 4
-	}
-	return 1
-}
-
 type sample struct {
 	Old      mode              `json:"old"`
 	Time     time.Time         `json:"time"`
@@ -24,7 +17,7 @@ type sample struct {
 	List     []int             `json:"list,omitzero" since:"3"`
 	Flag     bool              `json:"flag,omitempty" since:"10"`
 	Children map[string][]*sample
-	private  mode
+	private  *sample
 }
 
 func TestRequiredFormat(t *testing.T) {
@@ -34,10 +27,8 @@ func TestRequiredFormat(t *testing.T) {
 	}{
 		"zero":                       {sample{}, 1},
 		"old fields":                 {sample{Old: "x", Time: time.Now()}, 1},
-		"unexported field":           {sample{private: "new"}, 1},
-		"new value of an old field":  {sample{Old: "new"}, 4},
+		"unexported field":           {sample{private: &sample{Flag: true}}, 1},
 		"new field":                  {sample{Mode: "x"}, 2},
-		"new value of a new field":   {sample{Mode: "new"}, 4},
 		"omitted by IsZero":          {sample{Mode: "default"}, 1},
 		"omitted because empty":      {sample{Labels: map[string]string{}}, 1},
 		"empty but encoded":          {sample{List: []int{}}, 3},

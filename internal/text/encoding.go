@@ -1,109 +1,56 @@
 package text
 
 import (
-	"encoding/binary"
+	"bytes"
 	"fmt"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// Decode converts a file in one of the encodings of YAML 1.2 (section 5.2) to a
-// string. It detects the encoding by a byte-order mark or by the position of the zero
-// bytes in the first character, which is ASCII if there is no mark. The mark is not
-// returned. With an error, the result is the text before the first invalid byte.
+// EncodingError is the position of the first character that is not text. Both fields count from 1.
+type EncodingError struct{ Line, Col int }
+
+// newEncodingError returns the error for the character at an offset in s.
+func newEncodingError(s string, offset int) *EncodingError {
+	before := s[:offset]
+	lineStart := strings.LastIndexByte(before, '\n') + 1
+	return &EncodingError{Line: 1 + strings.Count(before, "\n"), Col: 1 + utf8.RuneCountInString(before[lineStart:])}
+}
+
+func (e *EncodingError) Error() string {
+	return fmt.Sprintf("line %d is not valid text: save the file as UTF-8", e.Line)
+}
+
+// Decode turns a file that a user has written into text. The file is in UTF-8, or in UTF-16 with a
+// byte-order mark. The lines of the result end with LF, and do not start with a mark, of which
+// concatenated files have several.
+//
+// Bytes that are not UTF-8 are kept, because they may be in a comment. A NUL, which any other wide
+// encoding results in, or damaged UTF-16 is an *EncodingError. The text is complete even then.
 func Decode(data []byte) (string, error) {
-	text, badOffset := "", -1
-	hasPrefix := func(pattern string) bool { // ? matches any nonzero byte
-		for i := range len(pattern) {
-			if i >= len(data) || (data[i] != pattern[i] && (pattern[i] != '?' || data[i] == 0)) {
-				return false
-			}
-		}
-		return true
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // it replaces what is invalid
+	s := strings.ReplaceAll(string(decoded), "\r\n", "\n")
+	s = trimByteOrderMarks(strings.ReplaceAll(s, "\r", "\n"))
+	if offset := strings.IndexByte(s, 0); offset >= 0 {
+		return s, newEncodingError(s, offset)
 	}
-	name := "UTF-8"
-	switch {
-	case hasPrefix("\x00\x00\xfe\xff"), hasPrefix("\x00\x00\x00?"):
-		name = "UTF-32"
-		text, badOffset = fromUTF32(data, binary.BigEndian)
-	case hasPrefix("\xff\xfe\x00\x00"), hasPrefix("?\x00\x00\x00"):
-		name = "UTF-32"
-		text, badOffset = fromUTF32(data, binary.LittleEndian)
-	case hasPrefix("\xfe\xff"), hasPrefix("\x00?"):
-		name = "UTF-16"
-		text, badOffset = fromUTF16(data, binary.BigEndian)
-	case hasPrefix("\xff\xfe"), hasPrefix("?\x00"):
-		name = "UTF-16"
-		text, badOffset = fromUTF16(data, binary.LittleEndian)
-	default:
-		text, badOffset = fromUTF8(data)
+	const replacement = "\ufffd"
+	if offset := strings.Index(s, replacement); offset >= 0 && !bytes.Contains(data, []byte(replacement)) {
+		return s, newEncodingError(s, offset)
 	}
-	text = strings.TrimPrefix(text, "\ufeff")
-	if badOffset < 0 {
-		return text, nil
-	}
-	return text, fmt.Errorf("byte %#02x is not valid %s: save the file as UTF-8", data[badOffset], name)
+	return s, nil
 }
 
-// Lines splits a file at LF, CRLF or CR, in any encoding that Decode detects. Invalid bytes are
-// kept, because they may be in a comment. Byte-order marks are removed from all lines, because
-// files may have been concatenated.
-func Lines(data []byte) []string {
-	text, err := Decode(data)
-	if err != nil {
-		text = string(data)
+// trimByteOrderMarks removes the marks at the start of each line. An empty file has one too, so they
+// can follow each other.
+func trimByteOrderMarks(s string) string {
+	var b strings.Builder
+	b.Grow(len(s))
+	for line := range strings.Lines(s) {
+		b.WriteString(strings.TrimLeft(line, "\ufeff"))
 	}
-	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n")
-	for i, line := range lines {
-		lines[i] = strings.TrimPrefix(line, "\ufeff")
-	}
-	return lines
-}
-
-// Each of these functions returns the text before the first invalid byte, and that
-// byte's offset, or -1 if there is none.
-
-func fromUTF8(data []byte) (text string, badOffset int) {
-	for pos := 0; pos < len(data); {
-		r, n := utf8.DecodeRune(data[pos:])
-		if r == utf8.RuneError && n == 1 {
-			return string(data[:pos]), pos
-		}
-		pos += n
-	}
-	return string(data), -1
-}
-
-func fromUTF16(data []byte, order binary.ByteOrder) (string, int) {
-	var text strings.Builder
-	for pos := 0; pos < len(data); pos += 2 {
-		if pos+2 > len(data) {
-			return text.String(), pos
-		}
-		r := rune(order.Uint16(data[pos:]))
-		if utf16.IsSurrogate(r) {
-			if pos+4 > len(data) {
-				return text.String(), pos
-			}
-			r = utf16.DecodeRune(r, rune(order.Uint16(data[pos+2:])))
-			if r == utf8.RuneError {
-				return text.String(), pos
-			}
-			pos += 2
-		}
-		text.WriteRune(r)
-	}
-	return text.String(), -1
-}
-
-func fromUTF32(data []byte, order binary.ByteOrder) (string, int) {
-	var text strings.Builder
-	for pos := 0; pos < len(data); pos += 4 {
-		if pos+4 > len(data) || order.Uint32(data[pos:]) > utf8.MaxRune || !utf8.ValidRune(rune(order.Uint32(data[pos:]))) {
-			return text.String(), pos
-		}
-		text.WriteRune(rune(order.Uint32(data[pos:])))
-	}
-	return text.String(), -1
+	return b.String()
 }

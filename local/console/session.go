@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/dewarhq/dewar/internal/localctl/localcmd"
 	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/internal/stopsignal"
 	"github.com/dewarhq/dewar/internal/text"
@@ -98,7 +97,7 @@ func (s *session) runCluster(ctx context.Context) error {
 	}
 	s.cluster = c
 	s.printLine(describeCluster(c), false)
-	if c.URL() != "http://"+localcmd.ClientAddress(api.DefaultListen) {
+	if c.URL() != "http://"+clientAddress(api.DefaultListen) {
 		s.printLine("to use this cluster from another shell, run: export DEWAR_SCHEDULER="+c.URL(), true)
 	}
 	s.printLine("web UI: "+c.URL()+" (read-only); to sign in, run: dewar open --cluster", false)
@@ -168,7 +167,7 @@ func (s *session) createJobs(ctx context.Context, c *local.Cluster) error {
 	const exitExists, exitInvalid = 5, 100
 	for _, file := range s.files {
 		cmd := exec.CommandContext(ctx, s.dewar, "job", "create", file)
-		cmd.Env = append(os.Environ(), "DEWAR_SCHEDULER="+c.URL(), "DEWAR_TOKEN_FILE="+c.TokenFile()) // an older dewar does not find the token by itself
+		cmd.Env = append(os.Environ(), "DEWAR_SCHEDULER="+c.URL(), "DEWAR_TOKEN_FILE="+c.TokenFile())
 		output, err := cmd.CombinedOutput()
 		if err != nil && ctx.Err() != nil {
 			return nil

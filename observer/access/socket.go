@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/accept"
 	"github.com/dewarhq/dewar/internal/peercred"
 )
 
@@ -53,26 +54,16 @@ func Loopback(addr *net.TCPAddr) (string, error) {
 func (k Key) Serve(ctx context.Context, l *net.UnixListener, host string, report func(error)) {
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 	defer l.Close() // remove the socket when Serve returns
-	var backoff time.Duration
-	for ctx.Err() == nil {
-		conn, err := l.AcceptUnix()
-		if err == nil {
-			backoff = 0
-			k.sendToken(conn, host)
-			continue
+	for {
+		conn, err := accept.Next(l, func(err error) { report(fmt.Errorf("accept token request: %w; retrying", err)) })
+		if err != nil {
+			return
 		}
-		if backoff == 0 && ctx.Err() == nil {
-			report(fmt.Errorf("accept token request: %w; retrying", err))
-		}
-		backoff = min(2*backoff+5*time.Millisecond, time.Second)
-		select {
-		case <-ctx.Done():
-		case <-time.After(backoff):
-		}
+		k.sendToken(conn, host)
 	}
 }
 
-func (k Key) sendToken(conn *net.UnixConn, host string) {
+func (k Key) sendToken(conn net.Conn, host string) {
 	defer conn.Close()
 	if uid, err := peercred.UID(conn); err == nil {
 		address := url.URL{Scheme: "http", User: url.UserPassword(peercred.UserName(uid), k.Token(uid)), Host: host}

@@ -72,7 +72,6 @@ func rootCommand(version string, log *logging.Log) *cobra.Command {
 	root.Flags().StringVar(&listen, "listen", "127.0.0.1:1338", "serve the metrics and the web UI on `ADDR`")
 	logs.addFlags(root.Flags())
 	log.AddFlags(root.Flags())
-	flags.AddAliases(root.Flags())
 	settings = pflag.NewFlagSet("", pflag.ContinueOnError) // the options of all commands, since they share one file
 	settings.AddFlagSet(persistent)
 	settings.AddFlagSet(root.Flags())

@@ -112,6 +112,9 @@ func (h *host) checkSameSeries(id string) {
 	h.Helper()
 	namesOf := func(all series) (names []string) {
 		for name := range all {
+			if strings.HasPrefix(name, "dewar_task_launch_timestamp_seconds") {
+				continue // only the observer has it
+			}
 			if strings.Contains(name, "task="+id) && !strings.Contains(name, "check_healthy") { // its presence may just be changing
 				names = append(names, name)
 			}

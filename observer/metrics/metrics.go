@@ -116,6 +116,7 @@ func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
 	if v.Metrics(report, t.usage) != nil { // other tasks are not affected
 		report(metrics.Trouble, 1, v.Label(), "uncounted")
 	}
+	reportLaunchTime(v, report)
 	t.state, t.settled, t.count = v.State.State, v.Settled(), len(samples)
 	t.stamp, t.samples = 0, nil
 	t.final = v.Final()
@@ -124,4 +125,18 @@ func (t *scrapedTask) read(dir task.Dir, now time.Time) ([]sample, error) {
 		t.stamp, t.samples = stamp, samples
 	}
 	return samples, nil
+}
+
+// reportLaunchTime reports the time by which commands find the latest task of a name, except on Mesos.
+func reportLaunchTime(v *taskdir.View, report metrics.Report) {
+	if v.Launch == nil || v.Container != nil {
+		return
+	}
+	kind := "batch"
+	if v.Launch.Service {
+		kind = "service"
+	}
+	if at := taskdir.LaunchTime(v.Dir); !at.IsZero() {
+		report(metrics.LaunchTime, float64(at.UnixMicro())/1e6, v.Label(), v.Launch.Task.Name, kind)
+	}
 }

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/taskdir"
 )
 
 const (
@@ -46,9 +45,6 @@ func NewClient(address string, certificates *mtls.Loader) *Client {
 
 // Read sends a query to the observer on host.
 func (c *Client) Read(ctx context.Context, host string, q Query) (*Log, error) {
-	if err := taskdir.CheckSearch(q.Grep); err != nil { // older observers do not enforce the limit
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, 2*searchTimeout)
 	defer cancel()
 	log := &Log{}
@@ -61,9 +57,6 @@ func (c *Client) Read(ctx context.Context, host string, q Query) (*Log, error) {
 
 // Copy streams a whole log from the observer on host. Only ctx limits its duration.
 func (c *Client) Copy(ctx context.Context, w io.Writer, host string, q Query) error {
-	if err := taskdir.CheckSearch(q.Grep); err != nil {
-		return err
-	}
 	return c.post(ctx, host, copyPath, q, func(r io.Reader) error {
 		_, err := io.Copy(w, r)
 		return err
@@ -98,9 +91,6 @@ func (c *Client) post(ctx context.Context, host, path string, request any, read 
 		return fmt.Errorf("connect to the observer at %s: %w; %s", u.Host, err, connectAdvice(ctx, err))
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNotFound {
-		return fmt.Errorf("the observer at %s is too old for this request; upgrade dewar-observer on that host", u.Host)
-	}
 	if resp.StatusCode != http.StatusOK {
 		message, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<10)) // use whatever was received
 		return fmt.Errorf("observer at %s: %s", u.Host, bytes.TrimSpace(message))

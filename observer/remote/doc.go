@@ -7,7 +7,9 @@
 //	Client.ReadUsage ── POST /v1/usage ─────────────▶ Serve ─▶ usage.Sampler
 //	Client.ReadVolumes ─ POST /v1/volumes ──────────▶ Serve ─▶ disk.VolumeMeter
 //	Client.ExplainTask ─ POST /v1/why ──────────────▶ Serve ─▶ why.Explain
+//	Client.QuoteTask ─── POST /v1/quotation ────────▶ Serve ─▶ why.QuoteTask
 //	Client.ReadOverview ─ POST /v1/overview ────────▶ Serve ─▶ taskview.Status.Overview
+//	Client.CheckSecrets ─ POST /v1/secrets ─────────▶ Serve ─▶ taskdir.View.CheckSecrets
 //
 // Responses contain data rather than HTML, so a compromised agent can inject only text. The
 // observer authenticates the scheduler by its certificate; the scheduler decides which user may

@@ -48,7 +48,9 @@ func Serve(ctx context.Context, l net.Listener, workDir string, logger *log.Logg
 	mux.Handle("POST "+usagePath, usageHandler(workDir))
 	mux.Handle("POST "+volumesPath, volumesHandler(workDir))
 	mux.Handle("POST "+whyPath, whyHandler(workDir))
+	mux.Handle("POST "+quotationPath, quotationHandler(workDir))
 	mux.Handle("POST "+overviewPath, overviewHandler(workDir))
+	mux.Handle("POST "+secretsPath, secretsHandler(workDir))
 	server := &http.Server{Handler: mux, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: 2 * idleTimeout, ErrorLog: logger}
 	if err := web.Serve(ctx, server, l, 0); err != nil {
 		return fmt.Errorf("serve logs: %w", err)

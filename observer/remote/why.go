@@ -26,20 +26,26 @@ func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir
 	return response.Explanation, response.Operational, err
 }
 
-// ExplainTask explains a task. It returns as soon as ctx is done, although reading files cannot be canceled.
+// ExplainTask explains a task. It returns as soon as ctx is done.
 func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
-	var response whyResponse
+	response, err := readUntilDone(ctx, func() (whyResponse, error) { return explainTask(l.workDir(host), container) })
+	return response.Explanation, response.Operational, err
+}
+
+// readUntilDone returns the result of read, or an error as soon as ctx is done. Reading files cannot be canceled.
+func readUntilDone[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	var result, zero T
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		response, err = explainTask(l.workDir(host), container)
+		result, err = read()
 		done <- err
 	}()
 	select {
 	case err := <-done:
-		return response.Explanation, response.Operational, err
+		return result, err
 	case <-ctx.Done():
-		return "", false, context.Cause(ctx)
+		return zero, context.Cause(ctx)
 	}
 }
 
@@ -55,17 +61,19 @@ func whyHandler(workDir string) http.Handler {
 }
 
 func explainTask(workDir string, c taskdir.Container) (whyResponse, error) {
-	dir, err := Query{Agent: c.Agent, Framework: c.Framework, Executor: c.Executor}.containerDir(workDir)
-	if err != nil {
-		return whyResponse{}, err
-	}
-	if taskdir.IsNotStarted(dir) { // the executor reports why
-		return whyResponse{}, nil
-	}
-	v, err := taskdir.Read(dir)
-	if err != nil {
+	v, err := readStartedTask(workDir, c)
+	if v == nil {
 		return whyResponse{}, err
 	}
 	e := why.ExplainForCluster(v)
 	return whyResponse{Explanation: e.String(), Operational: e.Operational}, nil
+}
+
+// readStartedTask returns nil without an error if the executor has not created its task. The executor reports why.
+func readStartedTask(workDir string, c taskdir.Container) (*taskdir.View, error) {
+	dir, err := Query{Agent: c.Agent, Framework: c.Framework, Executor: c.Executor}.containerDir(workDir)
+	if err != nil || taskdir.IsNotStarted(dir) {
+		return nil, err
+	}
+	return taskdir.Read(dir)
 }

@@ -71,10 +71,14 @@ func (s *Site) serveProcess(w http.ResponseWriter, r *http.Request) {
 }
 
 // processHealth returns "unhealthy" if a process keeps failing or is running with a failing
-// check, and "" otherwise.
+// check. One that passes the check which has stopped it is healthy, but may be in a crash loop.
 func processHealth(p *machine.ProcessState, now time.Time) string {
-	if p.Failing(now.UnixNano()) != nil || taskview.HasUnhealthyCheck(p) {
+	failing := p.Failing(now.UnixNano())
+	switch {
+	case taskview.HasUnhealthyCheck(p), failing != nil && !taskview.HasRecovered(p, failing.Last):
 		return taskview.Verdict(judge.Unhealthy)
+	case failing != nil && failing.Repeated():
+		return "CRASH_LOOP"
 	}
 	return ""
 }

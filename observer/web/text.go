@@ -108,7 +108,8 @@ func (p *textPage) addNavigation(f *taskdir.TextFile) {
 	}
 	var first, last int64
 	if n := len(p.Lines); n > 0 && !p.Found {
-		first, last = p.Lines[0].Offset, p.Lines[n-1].Offset+int64(len(p.Lines[n-1].Text))+1
+		first = p.Lines[0].Offset
+		last = p.Lines[n-1].Offset + int64(len(p.Lines[n-1].Text)+len(p.Lines[n-1].Ending))
 	}
 	if f.Older != 0 && first == 0 {
 		add("Older file", f.Older, math.MaxInt64)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/why"
@@ -28,16 +29,22 @@ type sentence struct {
 	Link web.Link
 }
 
-// evidencePath matches a result of task.RunID.EvidenceDir at the end of a string.
-var evidencePath = regexp.MustCompile(`\bruns/([\w.-]+)/(\d+)/evidence/([\w.-]+)$`)
-
-// Linked turns a trailing evidence path in text into a link to its page.
-func (u taskURL) Linked(text string) sentence {
-	m := evidencePath.FindStringSubmatch(text)
-	if m == nil {
+// linkEvidence turns the directory of evidence, with which text ends, into a link to its page. e may be zero.
+func (u taskURL) linkEvidence(text string, e why.Evidence) sentence {
+	if e == (why.Evidence{}) {
 		return sentence{Text: text}
 	}
-	return sentence{strings.TrimSuffix(text, m[0]), web.Link{Text: m[0], To: u.Process(m[1]) + "/" + m[2] + "#evidence-" + m[3]}}
+	dir := e.Run.EvidenceDir(e.For)
+	return sentence{strings.TrimSuffix(text, dir), web.Link{Text: dir, To: u.Run(e.Run) + "#evidence-" + e.For}}
+}
+
+// Describe returns the text of an event, with a link to any evidence that it has saved.
+func (u taskURL) Describe(e event) sentence {
+	r, ok := e.record.(machine.EvidenceCollected)
+	if !ok || r.Failure != "" {
+		return sentence{Text: e.Text}
+	}
+	return u.linkEvidence(e.Text, why.Evidence{Run: r.RunID, For: r.For})
 }
 
 // excerpt is a range of log lines. Each links to its position in the log, unless its Inode is
@@ -54,14 +61,16 @@ func explain(r *http.Request, v *taskdir.View, process string, broken bool) expl
 	result := why.ExplainWithAccess(v, process, inspectHost, mayRead(r))
 	e := explanation{Broken: broken}
 	base := urlOf(v.Dir)
-	e.Causes = append(e.Causes, base.Linked(sanitize(result.Cause)))
+	e.Causes = append(e.Causes, sentence{Text: sanitize(result.Cause)})
 	for _, d := range result.DisplayDetails() {
 		if !d.FromLogs() { // the page has excerpts with links instead
-			e.Causes = append(e.Causes, base.Linked(sanitize(d.Label+": "+d.Text)))
+			e.Causes = append(e.Causes, base.linkEvidence(sanitize(d.Label+": "+d.Text), d.Evidence))
 		}
 	}
 	for _, quoted := range result.Excerpts {
-		e.Logs = append(e.Logs, quoteExcerpt(v.Dir, quoted))
+		if len(quoted.Lines) > 0 {
+			e.Logs = append(e.Logs, quoteExcerpt(v.Dir, quoted))
+		}
 	}
 	return e
 }

@@ -34,9 +34,7 @@ func toCommand(m manual.Command) *cobra.Command {
 		Run: func(*cobra.Command, []string) {}, // without it there is no page
 	}
 	for _, o := range m.Options {
-		if o.AliasOf == "" {
-			c.Flags().AddFlag(toFlag(o))
-		}
+		c.Flags().AddFlag(toFlag(o))
 	}
 	for _, sub := range m.Commands {
 		c.AddCommand(toCommand(sub))
@@ -56,9 +54,6 @@ func toFlag(o manual.Option) *pflag.Flag {
 	}
 	if o.Setting {
 		f.Usage += ". Environment: " + config.Variable(o.Name)
-		for _, alias := range config.Names(o.Name)[1:] {
-			f.Usage += ". Alias: --" + alias
-		}
 	}
 	return f
 }

@@ -127,10 +127,8 @@ func commonFlags(root manual.Command) map[string]bool {
 // countFlags adds the flags of c and its subcommands to uses, by the result of flagItem.
 func countFlags(c manual.Command, uses map[string]flagUse) {
 	for _, o := range c.Options {
-		if o.AliasOf == "" {
-			item := flagItem(c, o)
-			uses[item] = flagUse{option: o, commands: uses[item].commands + 1}
-		}
+		item := flagItem(o)
+		uses[item] = flagUse{option: o, commands: uses[item].commands + 1}
 	}
 	for _, sub := range c.Commands {
 		countFlags(sub, uses)
@@ -142,11 +140,9 @@ func countFlags(c manual.Command, uses map[string]flagUse) {
 func (p *commandPage) describe(c manual.Command, heading string) {
 	var common, flags string
 	for _, o := range c.Options {
-		switch item := flagItem(c, o); {
-		case o.AliasOf != "":
-		case p.common[item]:
+		if item := flagItem(o); p.common[item] {
 			common += " [--" + strings.TrimSuffix(o.Name+"="+defaultValue(o), "=") + "]"
-		default:
+		} else {
 			flags += item + defaultNote(o) + "\n"
 		}
 	}
@@ -179,12 +175,12 @@ func (p *commandPage) describe(c manual.Command, heading string) {
 }
 
 // flagItem describes a flag as an item of a list, without its default.
-func flagItem(c manual.Command, o manual.Option) string {
+func flagItem(o manual.Option) string {
 	name := "`" + strings.TrimSpace("--"+o.Name+" "+o.Value) + "`"
 	if o.Shorthand != "" {
 		name += ", `-" + o.Shorthand + "`"
 	}
-	return "- " + name + ": " + escapeMarkdown(o.Text) + aliasNote(c, o, "--")
+	return "- " + name + ": " + escapeMarkdown(o.Text)
 }
 
 // defaultNote returns the default for the end of a flag's description.
@@ -198,7 +194,7 @@ func defaultNote(o manual.Option) string {
 func settingsList(c manual.Command) string {
 	var b strings.Builder
 	forEachSetting(c, func(section string) { fmt.Fprintf(&b, "\n### %s\n\n", section) }, func(o manual.Option) {
-		fmt.Fprintf(&b, "- `%s`: %s\n", o.Name, escapeMarkdown(o.Text)+aliasNote(c, o, "")+defaultNote(o))
+		fmt.Fprintf(&b, "- `%s`: %s\n", o.Name, escapeMarkdown(o.Text)+defaultNote(o))
 	})
 	return b.String()
 }
@@ -209,14 +205,4 @@ func defaultValue(o manual.Option) string {
 		return ""
 	}
 	return value
-}
-
-func aliasNote(c manual.Command, o manual.Option, prefix string) string {
-	var note string
-	for _, alias := range c.Options {
-		if alias.AliasOf == o.Name {
-			note += " (alias: `" + prefix + alias.Name + "`)"
-		}
-	}
-	return note
 }

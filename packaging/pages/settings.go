@@ -34,7 +34,7 @@ func defaultSettingsFile(program string, c manual.Command) string {
 func forEachSetting(c manual.Command, onSection func(section string), onOption func(manual.Option)) {
 	section := ""
 	for _, o := range c.Options {
-		if !o.Setting || o.AliasOf != "" {
+		if !o.Setting {
 			continue
 		}
 		if o.Section != section {

@@ -43,6 +43,9 @@ type Host struct {
 	// outlives the task.
 	InTask bool
 
+	// InMesosLeaf is set if Mode is None because a Mesos agent allows no cgroups inside its containers.
+	InMesosLeaf bool
+
 	Boot string // boot ID
 }
 
@@ -86,7 +89,7 @@ func Detect() (Host, error) {
 	}
 	h := newHost(distinctHierarchies(mounts), paths)
 	h.Boot = boot
-	h.InTask = inTask(paths) || inMesosLeaf(paths[UnifiedKey])
+	h.InTask = inTask(paths) || h.InMesosLeaf
 	return h, nil
 }
 
@@ -94,6 +97,7 @@ func newHost(mounted []hierarchy, own map[string]string) Host {
 	h := Host{Own: map[string]string{}, Controllers: map[string]ControllerStatus{}}
 	reasons := map[string]string{}
 	if inMesosLeaf(own[UnifiedKey]) {
+		h.InMesosLeaf = true
 		reasons[UnifiedKey] = MesosLeafReason
 		mounted = nil
 	}

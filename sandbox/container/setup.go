@@ -47,11 +47,20 @@ const ContainerID = "run"
 // lower limits than the command may need.
 const KeepCgroupEnv = "_DEWAR_KEEP_CGROUP=1"
 
+// ValuePrefix, followed by NAME, is the variable from which "dewar-container enter" takes the value for
+// an argument NAME. Every user can read a command line, and under its own name a variable such as
+// GODEBUG would act on dewar-container, which runs as root.
+const ValuePrefix = "_DEWAR_VALUE_"
+
 // Setup describes the isolation that dewar-container sets up for one run, and the command that
 // it executes inside.
 type Setup struct {
 	TaskDir string `json:"task_dir"` // absolute
 	Run     string `json:"run"`      // "web/3", for messages
+
+	// LeftoverSignal is for the processes that the command leaves behind when it alone got the stop
+	// signal. 0 means SIGTERM, which is also sent to those that ignore it.
+	LeftoverSignal int `json:"leftover_signal,omitempty"`
 
 	Args        []string               `json:"args"`                   // if Args[0] has no slash, it is looked up in PATH, inside, as the user
 	Cmdline     bool                   `json:"cmdline,omitempty"`      // Args runs a cmdline with bash, for which /bin/sh may substitute

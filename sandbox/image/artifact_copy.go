@@ -8,6 +8,14 @@ type CopyRequest struct {
 	SHA256  string   `json:"sha256"`  // required digest, in lowercase hexadecimal; empty: any
 	Limit   int64    `json:"limit"`   // see ArtifactLimit
 	Exclude []string `json:"exclude"` // directories to leave out, besides the store
+
+	DigestOnly bool `json:"digest_only"` // the source is read and checked, but nothing is written
+}
+
+// CopyResult is the output of "dewar-image copy".
+type CopyResult struct {
+	SHA256          string `json:"sha256"`           // of the cached file
+	DirectoryDigest string `json:"directory_digest"` // see task.Launch.DirectoryDigests; empty for a file
 }
 
 // ArtifactLimit returns the maximum size of a task's artifacts in bytes, or 0 if there is none.

@@ -3,17 +3,22 @@
 package image
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/sourceurl"
+	"github.com/dewarhq/dewar/task"
 )
 
 func (s Store) artifactsDir() string { return filepath.Join(string(s), "artifacts") }
@@ -37,10 +42,25 @@ func (s Store) OpenArtifactCache(role string, uid, gid int) (*os.File, error) {
 	return os.OpenFile(dir, os.O_RDONLY|unix.O_DIRECTORY|unix.O_NOFOLLOW, 0)
 }
 
-// LockArtifact opens the file for a digest in an artifact cache, creating it if necessary, and
+// urlHashLen is the number of hexadecimal digits that stand for a URL in the name of a cached download.
+const urlHashLen = 16
+
+// ArtifactEntry returns the name of an artifact's file in a cache: DIGEST for the copy of a local source, and
+// DIGEST-URLHASH for a download. A release that has a new URL but still the previous digest thus requests that
+// URL, and fails instead of running the previous code. Up to 0.15, downloads were named DIGEST too.
+func ArtifactEntry(a task.Artifact) string {
+	digest := strings.ToLower(a.SHA256)
+	if _, isLocal := sourceurl.Path(a.URL); isLocal {
+		return digest
+	}
+	urlHash := sha256.Sum256([]byte(a.URL))
+	return digest + "-" + hex.EncodeToString(urlHash[:])[:urlHashLen]
+}
+
+// LockArtifact opens an entry of an artifact cache, creating it if necessary, and
 // locks it exclusively. The file may be incomplete or corrupt. It counts as used from now on.
-func LockArtifact(cacheDir, digest string) (*os.File, error) {
-	path := filepath.Join(cacheDir, digest)
+func LockArtifact(cacheDir, entry string) (*os.File, error) {
+	path := filepath.Join(cacheDir, entry)
 	for {
 		f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND|unix.O_NOFOLLOW, 0o600)
 		if err != nil {
@@ -59,19 +79,22 @@ func LockArtifact(cacheDir, digest string) (*os.File, error) {
 
 // CachedArtifact is a file in the artifact cache.
 type CachedArtifact struct {
-	Name string    // ROLE@UID/DIGEST
+	Name string    // ROLE@UID/ENTRY
 	Size int64     // bytes
 	Used time.Time // when a task last installed it
 }
 
-// Digest returns the artifact's SHA-256 digest, in lowercase hexadecimal.
-func (a CachedArtifact) Digest() string { return filepath.Base(a.Name) }
+// Entry returns the artifact's name within its cache; see ArtifactEntry.
+func (a CachedArtifact) Entry() string { return filepath.Base(a.Name) }
 
 // Artifacts returns the cached artifacts that the caller can see.
 func (s Store) Artifacts() []CachedArtifact {
-	names, _ := fs.Glob(os.DirFS(s.artifactsDir()), "*@[0-9]*/"+hexPattern(digestLen)) // only an invalid pattern is an error
+	names, _ := fs.Glob(os.DirFS(s.artifactsDir()), "*@[0-9]*/"+hexPattern(digestLen)+"*") // only an invalid pattern is an error
 	var all []CachedArtifact
 	for _, name := range names {
+		if suffix := filepath.Base(name)[digestLen:]; suffix != "" && (suffix[0] != '-' || !isHex(suffix[1:], urlHashLen)) {
+			continue
+		}
 		if info, err := os.Lstat(filepath.Join(s.artifactsDir(), name)); err == nil { // otherwise it was just removed
 			all = append(all, CachedArtifact{Name: name, Size: info.Size(), Used: info.ModTime()})
 		}

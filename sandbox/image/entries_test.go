@@ -15,12 +15,14 @@ func TestForeignFilesAreKept(t *testing.T) {
 	short := strings.Repeat("a", 24)
 	long := strings.Repeat("b", 64)
 	isForeign := map[string]bool{
-		"images/" + long + ".json":               false,
-		"layers/" + short + "/file":              false,
-		"layers/" + short + ".whole.part/file":   false,
-		"owned/" + short + "/" + short + "/file": false,
-		"artifacts/@0/" + long:                   false,
+		"images/" + long + ".json":                   false,
+		"layers/" + short + "/file":                  false,
+		"layers/" + short + ".whole.part/file":       false,
+		"owned/" + short + "/" + short + "/file":     false,
+		"artifacts/@0/" + long:                       false,
+		"artifacts/@0/" + long + "-0123456789abcdef": false,
 
+		"artifacts/@0/" + long + ".bak": true,
 		"images/index.json":             true,
 		"layers/roads/file":             true,
 		"layers/roads.part":             true,

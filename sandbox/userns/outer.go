@@ -43,6 +43,19 @@ func RunOuter(stdout, stderr io.Writer, argv ...string) error {
 	return errors.Join(err, gate.Close(), cmd.Wait())
 }
 
+// HostUID returns the UID on the host of a user in the caller's outer namespace, which root does not have.
+// It returns the caller's own if that has no subordinate IDs.
+func HostUID(outer int) int {
+	if os.Geteuid() == 0 {
+		return outer
+	}
+	first, _, err := findOwnRange("uid", ownNames())
+	if err != nil || outer == 0 {
+		return os.Geteuid()
+	}
+	return first + outer - 1
+}
+
 // ownNames returns the names that the caller may have in /etc/subuid and /etc/subgid.
 func ownNames() []string {
 	uid := strconv.Itoa(os.Geteuid())

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 func TestJobLifecycle(t *testing.T) {
-	f := newFixture(t, service.Config{Directory: func(framework string, t *core.Task) string { return "/work/" + t.ID }})
+	f := newFixture(t, service.Config{Directory: func(framework string, t *fsm.Task) string { return "/work/" + t.ID }})
 	var done v1.Done
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 3), &done, "Dewar-By", "alice")
 	if done.Job != "www/prod/web" || done.Said != "created with 3 instances" {
@@ -25,8 +25,8 @@ func TestJobLifecycle(t *testing.T) {
 		t.Fatalf("status: %+v", status)
 	}
 	first := status.Each[0].Task.ID
-	f.propose(core.Event{Assigned: &core.Assigned{Task: first, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000}}})
-	f.propose(core.Event{Reported: &core.Reported{Task: first, Status: core.TaskRunning, Agent: "A1"}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: first, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000}}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: first, Status: fsm.TaskRunning, Agent: "A1"}})
 	var got v1.Task
 	f.mustDo(http.MethodGet, "/v1/tasks/"+first, "", &got)
 	if got.Status != "RUNNING" {
@@ -53,7 +53,7 @@ func TestJobLifecycle(t *testing.T) {
 	if status.Instances != 4 || status.Each[0].Wanted != "stopped" || status.Each[0].Task.Status != "KILLING" {
 		t.Errorf("after scale and kill: %+v", status.Each[0])
 	}
-	f.propose(core.Event{Reported: &core.Reported{Task: first, Status: core.TaskKilled, Agent: "A1", Message: "killed on request"}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: first, Status: fsm.TaskKilled, Agent: "A1", Message: "killed on request"}})
 	var why v1.Why
 	f.mustDo(http.MethodGet, webPath+"/why?instance=0", "", &why)
 	if len(why.Instances) != 1 || !strings.Contains(why.Instances[0].Causes[0], "it is old") {

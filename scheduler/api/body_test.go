@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -190,8 +190,8 @@ func TestIncompleteBody(t *testing.T) {
 	if resp.StatusCode != http.StatusBadRequest {
 		t.Errorf("incomplete body: got status %d, want 400", resp.StatusCode)
 	}
-	f.store.View(func(s *core.State) {
-		if inst := s.Instances[core.Slot{Job: "www/prod/web"}]; inst.Wanted != core.Runs {
+	f.store.View(func(s *fsm.State) {
+		if inst := s.Instances[fsm.Slot{Job: "www/prod/web"}]; inst.Wanted != fsm.Runs {
 			t.Errorf("the incomplete request was applied: %+v", inst)
 		}
 	})

@@ -13,11 +13,21 @@ import (
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
-func (c *call) listAgents() (any, error)    { return c.svc.Agents(c.principal) }
 func (c *call) listOffers() (any, error)    { return c.svc.Offers(c.r.Context(), c.principal) }
 func (c *call) listDrains() (any, error)    { return c.svc.Drains(c.principal) }
 func (c *call) listQuotas() (any, error)    { return c.svc.Quotas(c.principal, c.query("role")) }
 func (c *call) clusterStatus() (any, error) { return c.svc.Cluster(c.r.Context(), c.principal) }
+
+func (c *call) listAgents() (any, error) {
+	discover, err := c.boolParam("discover")
+	if err != nil {
+		return nil, err
+	}
+	if discover {
+		return c.svc.DiscoverAgents(c.principal)
+	}
+	return c.svc.Agents(c.principal)
+}
 
 // clusterOperation returns the handler for an operation on the cluster, with a JSON body.
 func clusterOperation[In, Out any](op func(*service.Service, context.Context, service.Caller, In) (Out, error)) func(*call) (any, error) {

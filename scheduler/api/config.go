@@ -57,7 +57,7 @@ func (c Config) Validate(hasTokens bool) error {
 	}
 	if !c.Insecure && !mtls.IsLoopback(c.Listen) {
 		if !hasTokens {
-			errs = append(errs, fmt.Errorf("without tokens, any client that can reach %s could change all jobs; set --tokens, or allow this with --insecure", c.Listen))
+			errs = append(errs, fmt.Errorf("without tokens, the API is only for this host, but other hosts can reach %s; set --tokens, or make every client an admin with --insecure", c.Listen))
 		}
 		if c.TLS == nil {
 			errs = append(errs, fmt.Errorf("without TLS, tokens are sent to %s in plain text; set --cert and --key, or allow this with --insecure", c.Listen))

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -42,7 +42,7 @@ func TestCronListsNextTimes(t *testing.T) {
 func TestCronListsFinishedRun(t *testing.T) {
 	f := newCronFixture(t, "CANCEL_NEW")
 	f.mustDo(http.MethodPost, webPath+"/cron/start", `{"reason": "test"}`, nil, "Dewar-By", "ada")
-	f.setStatus(0, core.TaskFinished, "")
+	f.setStatus(0, fsm.TaskFinished, "")
 	var c v1.Cron
 	f.mustDo(http.MethodGet, webPath+"/cron", "", &c)
 	if len(c.Runs) != 1 {
@@ -81,7 +81,7 @@ func TestCronRejectsRequests(t *testing.T) {
 func TestCronJobReplacedByService(t *testing.T) {
 	f := newCronFixture(t, "CANCEL_NEW")
 	f.mustDo(http.MethodPost, webPath+"/cron/start", `{}`, nil)
-	f.setStatus(0, core.TaskFinished, "")
+	f.setStatus(0, fsm.TaskFinished, "")
 	f.mustDo(http.MethodPost, webPath+"/kill", `{}`, nil)
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
 	var apiErr v1.Refusal

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -32,7 +32,7 @@ func (c *call) endpoints() (any, error) {
 func targetGroups(endpoints []v1.Endpoint) []v1.TargetGroup {
 	groups := []v1.TargetGroup{}
 	for _, e := range endpoints {
-		role, environment, name := core.Key(e.Job).Parts()
+		role, environment, name := fsm.Key(e.Job).Parts()
 		for _, port := range slices.Sorted(maps.Keys(e.Ports)) {
 			groups = append(groups, v1.TargetGroup{
 				Targets: []string{net.JoinHostPort(e.Host, strconv.Itoa(e.Ports[port]))},

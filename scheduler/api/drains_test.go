@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -16,8 +16,8 @@ func (f *fixture) markRunning(instance int, host string, ports map[string]int) {
 	var job v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &job)
 	id := job.Each[instance].Task.ID
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "A-" + host, Host: host, Ports: ports}})
-	f.propose(core.Event{Reported: &core.Reported{Task: id, Status: core.TaskRunning, Agent: "A-" + host}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "A-" + host, Host: host, Ports: ports}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: fsm.TaskRunning, Agent: "A-" + host}})
 }
 
 func TestDrains(t *testing.T) {

@@ -10,20 +10,20 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 func TestEndpointsOfUnlistedInstances(t *testing.T) {
-	f := newFixture(t, service.Config{DNSName: func(core.Key) string { return "web.example" }})
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	f := newFixture(t, service.Config{DNSName: func(fsm.Key) string { return "web.example" }})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 3), nil)
 	status := f.jobStatus()
-	f.propose(core.Event{Assigned: &core.Assigned{Task: status.Each[1].Task.ID, Agent: "A2", Host: "h2", IP: "10.0.0.2", Ports: map[string]int{"http": 31000}}})
-	f.reportHealth(0, core.TaskRunning, readySummary)
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: status.Each[1].Task.ID, Agent: "A2", Host: "h2", IP: "10.0.0.2", Ports: map[string]int{"http": 31000}}})
+	f.reportHealth(0, fsm.TaskRunning, readySummary)
 	var list v1.Endpoints
 	f.mustDo(http.MethodGet, "/v1/endpoints?all=true", "", &list)
 	if e := list.Endpoints; len(e) != 2 || e[0].Unlisted || !e[1].Unlisted || e[1].Address != "10.0.0.2" {
@@ -87,8 +87,13 @@ func TestPrometheusFindsEndpoints(t *testing.T) {
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 2), nil)
 	f.markRunning(0, "h1", map[string]int{"admin": 31001})
 	f.markRunning(1, "h2", map[string]int{"http": 31000})
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, []byte("reader\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config = strings.NewReplacer("https://s1:8081", f.url, "/etc/prometheus/dewar-token", tokenFile).Replace(config)
 	file := filepath.Join(t.TempDir(), "prometheus.yaml")
-	if err := os.WriteFile(file, []byte("scrape_configs:"+strings.ReplaceAll(config, "http://s1:8081", f.url)), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte("scrape_configs:"+config), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	output, err := exec.Command(promtool, "check", "service-discovery", "--timeout=2s", file, "dewar").Output()

@@ -74,7 +74,7 @@ func (c *call) fromServiceError(e *service.Error) *statusError {
 	case service.Unauthenticated:
 		c.w.Header().Set("WWW-Authenticate", "Bearer")
 		body.Field = "Authorization"
-		body.Error += ` (Authorization: Bearer …); for a "dewar local" cluster, run: unset DEWAR_TOKEN_FILE; export DEWAR_TOKEN=$(dewar local token)`
+		body.Error += " (Authorization: Bearer …); " + c.svc.TokenRemedy()
 	case service.PermissionDenied:
 		body.Field = "Authorization"
 	case service.Uncertain:

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -23,7 +23,7 @@ func TestEventsReportChanges(t *testing.T) {
 	f.mustDo(http.MethodPost, webPath+"/kill", "{}", nil)
 	var job v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &job)
-	f.propose(core.Event{Reported: &core.Reported{Task: job.Each[0].Task.ID, Status: core.TaskKilled, Agent: "A-h1"}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: job.Each[0].Task.ID, Status: fsm.TaskKilled, Agent: "A-h1"}})
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("sum", 1), `"service": true`, `"cron_schedule": "0 0 1 1 *"`, 1), nil)
 	f.mustDo(http.MethodPost, "/v1/jobs/www/prod/sum/cron/start", "{}", nil)
 	f.mustDo(http.MethodPost, "/v1/cluster/activate", `{"hosts": ["h1"]}`, nil)
@@ -82,12 +82,12 @@ func TestEventStream(t *testing.T) {
 		}
 		return lines.Text()
 	}
-	if id, data := read(), read(); id != "id: 2" || !strings.HasPrefix(data, `data: {"cursor":"2"`) || !strings.Contains(data, "www/prod/other") {
+	if id, data := read(), read(); id != "id: 3" || !strings.HasPrefix(data, `data: {"cursor":"3"`) || !strings.Contains(data, "www/prod/other") {
 		t.Errorf("unexpected first event: %s\n%s", id, data)
 	}
 	read()
 	f.mustDo(http.MethodPost, webPath+"/kill", "{}", nil)
-	if id, end := read(), read(); id != "id: 3" || end != "" {
+	if id, end := read(), read(); id != "id: 4" || end != "" {
 		t.Errorf("event of another job: got %q %q, want only the cursor", id, end)
 	}
 	var backup strings.Builder

@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/test/support/updates"
 )
 
 // fixture is a server on the loopback interface with its own store.
@@ -23,11 +24,16 @@ type fixture struct {
 	store *store.Store
 	url   string
 	token string
+
+	driver *updates.Driver
 }
 
 func openStore(t testing.TB, c store.Config) *store.Store {
 	t.Helper()
-	c.Dir, c.Log = t.TempDir(), logging.NewFunc(t.Logf)
+	c.Dir = t.TempDir()
+	if c.Log == nil {
+		c.Log = logging.NewFunc(t.Logf)
+	}
 	s, err := store.Open(c)
 	if err != nil {
 		t.Fatal(err)
@@ -78,7 +84,15 @@ func newFixtureWith(t testing.TB, c service.Config, server Config) *fixture {
 			t.Error(err)
 		}
 	})
-	return &fixture{TB: t, store: c.Store, url: s.URL()}
+	return &fixture{TB: t, store: c.Store, url: s.URL(), driver: updates.NewDriver(c.Store)}
+}
+
+// advanceUpdates takes the steps that a scheduler's loop would take.
+func (f *fixture) advanceUpdates() {
+	f.Helper()
+	if err := f.driver.Advance(f.Context()); err != nil {
+		f.Fatal(err)
+	}
 }
 
 // do makes a request, and decodes the response into out, which may be nil. headers are
@@ -103,6 +117,9 @@ func (f *fixture) do(method, path, body string, out any, headers ...string) int 
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		f.Fatal(err)
+	}
+	if method != http.MethodGet {
+		f.advanceUpdates()
 	}
 	if resp.StatusCode >= 300 && resp.StatusCode != http.StatusServiceUnavailable {
 		var apiErr v1.Refusal
@@ -145,10 +162,11 @@ func jobFileText(name string, instances int) string {
 
 const webPath = "/v1/jobs/www/prod/web"
 
-func (f *fixture) propose(e core.Event) {
+func (f *fixture) propose(e fsm.Event) {
 	f.Helper()
 	e.At = time.Now()
 	if out, err := f.store.Propose(f.Context(), e); err != nil || out[0].Rejection != nil {
 		f.Fatal(err, out)
 	}
+	f.advanceUpdates()
 }

@@ -22,6 +22,7 @@ type handler struct {
 	crossOrigin    *http.CrossOriginProtection
 	metricsHandler http.Handler // for /metrics
 	requestMetrics *requestMetrics
+	turns          turns
 	stallTimeout   time.Duration   // maximum pause while a client sends a body
 	streamCtx      context.Context // canceled at shutdown to close all event streams
 	cancelStreams  context.CancelFunc
@@ -79,35 +80,50 @@ func (h *handler) serveRoute(w http.ResponseWriter, r *http.Request, route *rout
 	start := time.Now()
 	recorder := &statusRecorder{ResponseWriter: w}
 	c := &call{handler: h, w: recorder, r: r}
-	out, err := c.serve(route)
-	switch {
-	case errors.Is(err, errResponseWritten):
-	case err != nil:
+	err := c.admit(route)
+	if err == nil {
+		err = c.respond(route)
+	}
+	if err != nil && !errors.Is(err, errResponseWritten) {
 		c.writeError(err)
-	default:
-		c.writeJSON(http.StatusOK, out)
 	}
 	h.requestMetrics.observe(route, recorder.code, time.Since(start))
 }
 
-func (c *call) serve(r *route) (any, error) {
+// admit checks a request, and reads its body.
+func (c *call) admit(r *route) error {
 	if err := c.authenticate(r); err != nil {
-		return nil, err
+		return err
 	}
 	if err := c.checkNode(r); err != nil {
-		return nil, err
+		return err
 	}
 	age := c.svc.Node().Age().Seconds()
 	c.w.Header().Set("Dewar-Age", strconv.FormatFloat(math.Ceil(age*1000)/1000, 'f', -1, 64)) // 0 only on the leader
 	if err := checkQuery(c.r.URL.RawQuery, r.query); err != nil {
-		return nil, err
+		return err
 	}
-	if _, streaming := r.in.(stream); !streaming {
-		if err := c.readBody(r); err != nil {
-			return nil, err
+	if _, streaming := r.in.(stream); streaming {
+		return nil
+	}
+	return c.readBody(r)
+}
+
+// respond calls the route's handler and writes its result, unless that is an error.
+func (c *call) respond(r *route) error {
+	if limit := r.turnLimit(); limit > 0 {
+		turn, err := c.turns.acquire(c.r.Context(), c.w, c.r.URL.Path, limit)
+		if err != nil {
+			return err
 		}
+		defer turn.release()
+		c.w = turn
 	}
-	return r.serve(c)
+	out, err := r.serve(c)
+	if err == nil {
+		c.writeJSON(http.StatusOK, out)
+	}
+	return err
 }
 
 // checkNode returns a *service.NotLeaderError if this node cannot serve the route, so that the
@@ -142,6 +158,10 @@ func (c *call) writeJSON(status int, v any) {
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(body)+1))
 	h.Set("Cache-Control", "no-store")
+	if turn, ok := c.w.(*turn); ok {
+		sent := turn.releaseEarly(len(body))
+		defer sent()
+	}
 	c.w.WriteHeader(status)
 	_, _ = c.w.Write(append(body, '\n'))
 }

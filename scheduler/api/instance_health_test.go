@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -25,17 +25,17 @@ var (
 const appFailureText = `app exited with status 1: "cannot read /etc/app.toml"`
 
 // reportHealth sends a status update with a summary for the newest task of an instance of www/prod/web.
-func (f *fixture) reportHealth(instance int, status core.Status, summary health.Summary) {
+func (f *fixture) reportHealth(instance int, status fsm.Status, summary health.Summary) {
 	f.Helper()
 	task := f.jobStatus().Each[instance].Task
 	if task.Status == "PENDING" {
-		f.propose(core.Event{Assigned: &core.Assigned{Task: task.ID, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000 + instance}}})
+		f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: task.ID, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000 + instance}}})
 	}
-	r := &core.Reported{Task: task.ID, Status: status, Agent: "A1", Health: &summary}
-	if status == core.TaskRunning {
+	r := &fsm.Reported{Task: task.ID, Status: status, Agent: "A1", Health: &summary}
+	if status == fsm.TaskRunning {
 		r.Reason = "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED"
 	}
-	f.propose(core.Event{Reported: r})
+	f.propose(fsm.Event{Reported: r})
 }
 
 func (f *fixture) jobStatus() (job v1.JobStatus) {
@@ -61,10 +61,10 @@ func newMixedService(t *testing.T) *fixture {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 3), nil)
 	for i := range 3 {
-		f.reportHealth(i, core.TaskRunning, readySummary)
+		f.reportHealth(i, fsm.TaskRunning, readySummary)
 	}
-	f.reportHealth(1, core.TaskRunning, health.Summary{Listed: true, Reason: "ship is not running"})
-	f.reportHealth(2, core.TaskRunning, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 4, Failures: 5, LastFailure: appFailure})
+	f.reportHealth(1, fsm.TaskRunning, health.Summary{Listed: true, Reason: "ship is not running"})
+	f.reportHealth(2, fsm.TaskRunning, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 4, Failures: 5, LastFailure: appFailure})
 	return f
 }
 
@@ -99,17 +99,20 @@ func TestHealthOfReplacedTasks(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
 	failed := health.Summary{Restarts: 2, Failures: 3, LastFailure: appFailure}
-	f.reportHealth(0, core.TaskFailed, failed)
+	f.reportHealth(0, fsm.TaskFailed, failed)
 	if h, causes := f.jobStatus().Health, f.causes("")[0]; *h != (v1.JobHealth{Restarts: 3}) || causes[0] != appFailureText {
 		t.Errorf("after one failure: got %+v, %q; want 3 restarts and the failure", h, causes)
 	}
-	f.reportHealth(0, core.TaskFailed, failed)
+	f.reportHealth(0, fsm.TaskFailed, failed)
 	if h, causes := f.jobStatus().Health, f.causes("")[0]; *h != (v1.JobHealth{CrashLooping: 1, Restarts: 6}) || causes[0] != appFailureText {
 		t.Errorf("after two failures: got %+v, %q; want a crash loop, 6 restarts and the failure", h, causes)
 	}
 	f.wantMetrics(`dewar_scheduler_job_crash_looping_instances\{key="www/prod/web"\} 1`)
 
 	f.mustDo(http.MethodPost, webPath+"/restart", "{}", nil)
+	step := &fsm.RestartAdvanced{Job: "www/prod/web", Stop: []fsm.Replaced{{Instance: 0, Was: fsm.WasFailing}}}
+	f.store.View(func(s *fsm.State) { step.Began = s.Jobs[step.Job].Rolling.Began })
+	f.propose(fsm.Event{RestartAdvanced: step}) // as the leader would
 	if h := f.jobStatus().Each[0].Health; *h != (v1.InstanceHealth{}) {
 		t.Errorf("health after job restart = %+v, want the zero value", h)
 	}
@@ -118,7 +121,7 @@ func TestHealthOfReplacedTasks(t *testing.T) {
 func TestWhyIgnoresOldFailure(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "check app/readiness is failing", Restarts: 1, Failures: 1, LastFailure: appFailure})
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "check app/readiness is failing", Restarts: 1, Failures: 1, LastFailure: appFailure})
 	causes := f.causes("")[0]
 	if len(causes) != 2 || !strings.Contains(causes[0], "check app/readiness is failing") || causes[1] != "last failure: "+appFailureText+"; 1 restart so far" {
 		t.Errorf("unexpected causes: %q", causes)
@@ -128,8 +131,8 @@ func TestWhyIgnoresOldFailure(t *testing.T) {
 func TestWhyReportsCurrentReason(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "db is starting"})
-	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "the task is paused"})
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "db is starting"})
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "the task is paused"})
 	if diff := cmp.Diff([]string{"RUNNING on host1: not ready: the task is paused"}, f.causes("")[0]); diff != "" {
 		t.Errorf("mismatch (-want +got):\n%s", diff)
 	}
@@ -138,7 +141,7 @@ func TestWhyReportsCurrentReason(t *testing.T) {
 func TestWhyListsInstancesWithoutTask(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, webPath+"/update", jobFileText("web", 3), nil)
-	f.reportHealth(0, core.TaskRunning, readySummary)
+	f.reportHealth(0, fsm.TaskRunning, readySummary)
 	waiting := []string{"not started yet: waiting for the update to revision 1 (ROLLING_FORWARD)"}
 	if diff := cmp.Diff(map[int][]string{1: waiting, 2: waiting}, f.causes("")); diff != "" {
 		t.Errorf("mismatch (-want +got):\n%s", diff)
@@ -153,12 +156,12 @@ func TestBatchFailureMetric(t *testing.T) {
 	const series = `dewar_scheduler_job_failure_timestamp_seconds{key="www/prod/web"}`
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("web", 2), `"service": true`, `"max_task_failures": 2`, 1), nil)
-	f.reportHealth(0, core.TaskFinished, health.Summary{})
-	f.reportHealth(1, core.TaskFailed, health.Summary{})
+	f.reportHealth(0, fsm.TaskFinished, health.Summary{})
+	f.reportHealth(1, fsm.TaskFailed, health.Summary{})
 	if strings.Contains(f.metrics(), series) {
 		t.Error("the job counts as failed although it has a retry left")
 	}
-	f.reportHealth(1, core.TaskFailed, health.Summary{})
+	f.reportHealth(1, fsm.TaskFailed, health.Summary{})
 	f.wantMetrics(regexp.QuoteMeta(series) + ` 1\.\d+e\+09`)
 	if h := f.jobStatus().Health; h.CrashLooping != 0 {
 		t.Errorf("a job that has ended is in a crash loop: %+v", h)
@@ -169,10 +172,10 @@ func TestBatchFailureMetric(t *testing.T) {
 func TestStatusSinceIgnoresReadiness(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	f.reportHealth(0, core.TaskRunning, readySummary)
+	f.reportHealth(0, fsm.TaskRunning, readySummary)
 	started := f.jobStatus().Each[0].Task.Since
-	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "app is not running"})
-	f.reportHealth(0, core.TaskRunning, readySummary)
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "app is not running"})
+	f.reportHealth(0, fsm.TaskRunning, readySummary)
 	status := f.jobStatus()
 	task := status.Each[0].Task
 	if !task.StatusSince.Equal(started) || !task.Since.After(started) {
@@ -194,9 +197,8 @@ func TestWhyFollowsCauseNotWording(t *testing.T) {
 	}{
 		{"any wording", health.CauseLastFailure, true},
 		{"storage app is in use", health.CauseOther, false},
-		{"app failed and is waiting to restart", health.NoCause, true}, // from version 0.5
 	} {
-		f.reportHealth(0, core.TaskRunning, health.Summary{Reason: c.reason, Cause: c.cause, Failures: 1, LastFailure: appFailure})
+		f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: c.reason, Cause: c.cause, Failures: 1, LastFailure: appFailure})
 		if causes := f.causes("")[0]; (causes[0] == appFailureText) != c.failureFirst {
 			t.Errorf("%s: unexpected causes: %q", c.reason, causes)
 		}

@@ -1,20 +1,22 @@
 package api
 
 import (
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/scheduler/store"
 )
 
 // Each invalid input gets a 4xx with a message that names the field, and changes nothing.
 func TestInvalidInput(t *testing.T) {
 	f := newFixtureWith(t, service.Config{Cluster: "here", MaxInstances: 10}, Config{MaxBodySize: 20_000})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 2), nil)
-	cursor := f.store.View(func(*core.State) {})
+	cursor := f.store.View(func(*fsm.State) {})
 	job := jobFileText("other", 1)
 	change := func(old, new string) string {
 		if !strings.Contains(job, old) {
@@ -83,7 +85,7 @@ func TestInvalidInput(t *testing.T) {
 		}
 	}
 	f.do(http.MethodPost, webPath+"/scale", `{"instances": 3}`, nil, "Idempotency-Key", "two words")
-	after := f.store.View(func(s *core.State) {
+	after := f.store.View(func(s *fsm.State) {
 		if len(s.Jobs) != 1 || len(s.Tasks) != 2 {
 			t.Errorf("got %d jobs and %d tasks, want 1 and 2", len(s.Jobs), len(s.Tasks))
 		}
@@ -104,7 +106,8 @@ func FuzzRequests(f *testing.F) {
 	f.Add(http.MethodGet, webPath+"/why?instance=1", "", "")
 	f.Add(http.MethodGet, "/v1/tasks?status=active&job=*/*/*&limit=3", "", "")
 	f.Add(http.MethodDelete, "/v1/cluster/peers/x", "", "")
-	server := newFixture(f, service.Config{MaxInstances: 5})
+	silent := openStore(f, store.Config{Log: slog.New(slog.DiscardHandler)}) // f.Logf panics while a target runs
+	server := newFixture(f, service.Config{Store: silent, MaxInstances: 5})
 	f.Fuzz(func(t *testing.T, method, path, body, key string) {
 		r, err := http.NewRequest(method, server.url, strings.NewReader(body))
 		if err != nil || method == "CONNECT" {
@@ -123,7 +126,7 @@ func FuzzRequests(f *testing.F) {
 		if resp.StatusCode >= 500 {
 			t.Errorf("%s %s %q: got %d, want a status below 500", method, path, body, resp.StatusCode)
 		}
-		server.store.View(func(s *core.State) {
+		server.store.View(func(s *fsm.State) {
 			for key, j := range s.Jobs {
 				if j.Size < 1 || j.Size > 5 || strings.Count(string(key), "/") != 2 {
 					t.Errorf("invalid job %q with %d instances was stored", key, j.Size)

@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -91,7 +91,7 @@ func (c *call) explainJob() (any, error) {
 }
 
 // jobOperation returns the handler for an operation on the job in the path, with a JSON body.
-func jobOperation[In any](op func(*service.Service, context.Context, service.Caller, core.Key, In) (v1.Done, error)) func(*call) (any, error) {
+func jobOperation[In any](op func(*service.Service, context.Context, service.Caller, fsm.Key, In) (v1.Done, error)) func(*call) (any, error) {
 	return func(c *call) (any, error) {
 		in, err := decodeBody[In](c.body)
 		if err != nil {
@@ -140,7 +140,7 @@ func (c *call) controlUpdate() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	control := core.UpdateControlled{Job: c.jobKey(), Action: core.Action(c.r.PathValue("action")), Reason: in.Reason, Force: force}
+	control := fsm.UpdateControlled{Job: c.jobKey(), Action: fsm.Action(c.r.PathValue("action")), Reason: in.Reason, Force: force}
 	return c.svc.ControlUpdate(c.r.Context(), c.caller(), control)
 }
 
@@ -171,7 +171,7 @@ func (c *call) controlCron() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	control := core.CronControlled{Job: c.jobKey(), Action: core.CronAction(c.r.PathValue("action")), Reason: in.Reason}
+	control := fsm.CronControlled{Job: c.jobKey(), Action: fsm.CronAction(c.r.PathValue("action")), Reason: in.Reason}
 	return c.svc.ControlCron(c.r.Context(), c.caller(), control)
 }
 
@@ -184,6 +184,10 @@ func (c *call) listTasks() (any, error) {
 }
 
 func (c *call) getTask() (any, error) { return c.svc.Task(c.principal, c.r.PathValue("id")) }
+
+func (c *call) getTaskQuotation() (any, error) {
+	return c.svc.TaskQuotation(c.r.Context(), c.principal, c.jobKey(), c.query("task"), c.query("process"))
+}
 
 func (c *call) getTaskRuns() (any, error) {
 	return c.svc.TaskRuns(c.r.Context(), c.principal, c.r.PathValue("id"))

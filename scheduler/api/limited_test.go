@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -35,10 +35,10 @@ func newLimitedFixture(t *testing.T) (f *fixture, taskID string, tokens map[stri
 	f = newFixture(t, service.Config{Tokens: path})
 	f.token = tokens["www"]
 	f.mustDo(http.MethodPost, "/v1/jobs", secretJobFile, nil)
-	f.store.View(func(s *core.State) { taskID = s.Instances[core.Slot{Job: "www/prod/web"}].Task })
-	f.propose(core.Event{Assigned: &core.Assigned{Task: taskID, Agent: "a1", Host: "a1"}})
-	f.propose(core.Event{Reported: &core.Reported{Task: taskID, Status: core.TaskFailed, Message: "postgres://u:hunter2@db is down"}})
-	f.propose(core.Event{VolumeSeen: &core.VolumeSeen{Job: "www/prod/web", Volume: core.Volume{ID: "volume1", Job: "www/prod/web", Name: "data"}}})
+	f.store.View(func(s *fsm.State) { taskID = s.Instances[fsm.Slot{Job: "www/prod/web"}].Task })
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: taskID, Agent: "a1", Host: "a1"}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: taskID, Status: fsm.TaskFailed, Message: "postgres://u:hunter2@db is down"}})
+	f.propose(fsm.Event{VolumeSeen: &fsm.VolumeSeen{Job: "www/prod/web", Volume: fsm.Volume{ID: "volume1", Job: "www/prod/web", Name: "data"}}})
 	return f, taskID, tokens
 }
 
@@ -83,7 +83,7 @@ func (f *fixture) requestRoute(r *route, taskID, token string) (status int, text
 
 func TestEveryRouteWithTokenOfAnotherRole(t *testing.T) {
 	f, taskID, tokens := newLimitedFixture(t)
-	before := f.store.View(func(*core.State) {})
+	before := f.store.View(func(*fsm.State) {})
 	for _, r := range routes {
 		status, text := f.requestRoute(&r, taskID, tokens["api"])
 		denied := status == http.StatusForbidden
@@ -91,7 +91,7 @@ func TestEveryRouteWithTokenOfAnotherRole(t *testing.T) {
 			t.Errorf("%s %s, which requires the %s role: %d %s", r.method, r.path, r.minRole, status, text)
 		}
 	}
-	if after := f.store.View(func(*core.State) {}); after != before {
+	if after := f.store.View(func(*fsm.State) {}); after != before {
 		t.Errorf("the requests caused %d events, want none", after-before)
 	}
 }

@@ -21,7 +21,7 @@ func TestRequestLimits(t *testing.T) {
 	}
 	for _, c := range []struct{ method, path, body, want string }{
 		{http.MethodPost, "/v1/jobs", aliased + "]}}", "too much text: more than 4 MiB"},
-		{http.MethodPost, webPath + "/diff", r("? ", 20_000), "further errors omitted"},
+		{http.MethodPost, webPath + "/diff", "jobs: [" + r("1,", 5_000) + "]", "further errors omitted"},
 		{http.MethodPost, webPath + "/restart", `{"instances": [` + r("0,", 10_000) + "0]}", "(limit 10000)"},
 		{http.MethodPost, webPath + "/kill", `{"` + r("x", 900_000) + `": 1}`, "unknown field"},
 		{http.MethodPost, "/v1/cluster/drain", `{"hosts": [` + r(`"h",`, 20_000) + `"h"]}`, "(limit 20000)"},

@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/shim/protocol"
@@ -38,14 +38,12 @@ type logFixture struct {
 	local remote.Local
 	down  sync.Map     // hosts that cannot be reached
 	read  atomic.Int64 // lines that the agents have returned
-
-	ignoreUntil atomic.Bool // as older observers do
 }
 
 func newLogFixture(t *testing.T, instances int) *logFixture {
 	f := &logFixture{local: remote.Local(t.TempDir())}
 	f.fixture = newFixture(t, service.Config{Observers: f})
-	f.propose(core.Event{Framework: &core.Framework{ID: "f"}})
+	f.propose(fsm.Event{Framework: &fsm.Framework{ID: "f"}})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", instances), nil)
 	return f
 }
@@ -53,9 +51,6 @@ func newLogFixture(t *testing.T, instances int) *logFixture {
 func (f *logFixture) ReadChunk(ctx context.Context, host string, c taskdir.Container, r taskdir.ChunkRequest) (*taskdir.Chunk, error) {
 	if _, down := f.down.Load(host); down {
 		return nil, errors.New("connection refused")
-	}
-	if f.ignoreUntil.Load() {
-		r.Until = time.Time{}
 	}
 	chunk, err := f.local.ReadChunk(ctx, host, c, r)
 	f.read.Add(int64(len(chunk.Lines)))
@@ -75,15 +70,15 @@ func (f *logFixture) startTask(instance int, seconds ...int) (id string, dir tas
 	f.Helper()
 	id, host := f.assignTask(instance)
 	dir = f.writeTask(id, host, seconds...)
-	f.report(id, core.TaskRunning)
+	f.report(id, fsm.TaskRunning)
 	return id, dir
 }
 
 func (f *logFixture) assignTask(instance int) (id, host string) {
 	f.Helper()
-	f.store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: webKey, Instance: instance}].Task })
+	f.store.View(func(s *fsm.State) { id = s.Instances[fsm.Slot{Job: webKey, Instance: instance}].Task })
 	host = fmt.Sprint("h", instance)
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: host, Host: host}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: host, Host: host}})
 	return id, host
 }
 
@@ -118,16 +113,17 @@ func (f *logFixture) writeTask(id, host string, seconds ...int) task.Dir {
 	return dir
 }
 
-func (f *logFixture) report(id string, status core.Status) {
+func (f *logFixture) report(id string, status fsm.Status) {
 	f.Helper()
-	f.propose(core.Event{Reported: &core.Reported{Task: id, Status: status}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: status}})
 }
 
 // replace terminates a task in a way that creates its replacement at once.
 func (f *logFixture) replace(id string, instance int) {
 	f.Helper()
-	f.mustDo(http.MethodPost, webPath+"/restart", fmt.Sprintf(`{"instances": [%d]}`, instance), nil)
-	f.report(id, core.TaskKilled)
+	f.propose(fsm.Event{Restarted: &fsm.Restarted{Job: "www/prod/web", Instances: []int{instance}}}) // a single batch, so it begins without a leader
+	f.report(id, fsm.TaskKilled)
+	f.propose(fsm.Event{RestartCanceled: &fsm.RestartCanceled{Job: "www/prod/web"}}) // a leader would end it
 }
 
 // open returns a stream without a connection, whose buffers would let it run ahead of the test.
@@ -336,8 +332,8 @@ func TestLogsFollow(t *testing.T) {
 			f.replace(first, 0)
 			brief, _ := f.startTask(0, 3)
 			f.mustDo(http.MethodPost, webPath+"/kill", "{}", nil)
-			f.report(brief, core.TaskKilled)
-			f.report(other, core.TaskKilled)
+			f.report(brief, fsm.TaskKilled)
+			f.report(other, fsm.TaskKilled)
 			f.down.Clear()
 		}
 		return nil
@@ -354,7 +350,7 @@ func TestLogsFollowLostTask(t *testing.T) {
 	f := newLogFixture(t, 2)
 	lost, host := f.assignTask(0)
 	stream := f.open(v1.LogQuery{Follow: true})
-	f.report(lost, core.TaskLost)
+	f.report(lost, fsm.TaskLost)
 	f.startTask(1, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -57,6 +57,7 @@ func (m *requestMetrics) collectors(source metricSource) []prometheus.Collector 
 		m.seconds,
 		stateCollector{source},
 		nodeCollector{source},
+		agentCollector{source},
 		slaCollector{source},
 		jobCollector{source},
 		restartCollector{source},
@@ -108,8 +109,8 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(invalidTokensDesc, float64(c.svc.InvalidTokenLines()))
 	numJobs := 0
-	byStatus := map[core.Status]int{}
-	cursor := c.reader.View(func(state *core.State) {
+	byStatus := map[fsm.Status]int{}
+	cursor := c.reader.View(func(state *fsm.State) {
 		numJobs = len(state.Jobs)
 		for key := range state.Jobs {
 			for status, n := range state.Counts(key) {
@@ -119,7 +120,7 @@ func (c stateCollector) Collect(ch chan<- prometheus.Metric) {
 	})
 	ch <- prometheus.MustNewConstMetric(eventsDesc, prometheus.CounterValue, float64(cursor))
 	gauge(jobsDesc, float64(numJobs))
-	for _, status := range core.Statuses {
+	for _, status := range fsm.Statuses {
 		gauge(instancesDesc, float64(byStatus[status]), string(status))
 	}
 }

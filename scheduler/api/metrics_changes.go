@@ -6,7 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 )
 
 // changeCollector computes update and cron metrics at scrape time. Jobs are identified by the
@@ -24,7 +25,7 @@ var (
 )
 
 // activeUpdateStatuses lists the statuses of an unfinished update.
-var activeUpdateStatuses = []core.UpdateStatus{core.RollingForward, core.ForwardPaused, core.ForwardWaits, core.RollingBack, core.BackPaused, core.BackWaits}
+var activeUpdateStatuses = []fsm.UpdateStatus{fsm.RollingForward, fsm.ForwardPaused, fsm.ForwardWaits, fsm.RollingBack, fsm.BackPaused, fsm.BackWaits}
 
 // Describe implements prometheus.Collector.
 func (c changeCollector) Describe(ch chan<- *prometheus.Desc) {
@@ -35,15 +36,15 @@ func (c changeCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c changeCollector) Collect(ch chan<- prometheus.Metric) {
-	var found []*core.Job
-	c.reader.View(func(state *core.State) {
+	var found []*fsm.Job
+	c.reader.View(func(state *fsm.State) {
 		for _, j := range state.Jobs {
 			if j.Update != nil || len(j.RecentUpdates) > 0 || j.Cron != nil {
 				found = append(found, j)
 			}
 		}
 	})
-	updates := map[core.UpdateStatus]int{}
+	updates := map[fsm.UpdateStatus]int{}
 	for _, j := range found {
 		if j.Update != nil {
 			updates[j.Update.Status]++
@@ -61,11 +62,11 @@ func (c changeCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func collectCron(ch chan<- prometheus.Metric, j *core.Job) {
+func collectCron(ch chan<- prometheus.Metric, j *fsm.Job) {
 	key := string(j.Key)
 	c := j.Cron
 	failing := 0.0
-	if j.FailingRun() != nil {
+	if query.FailingRun(j) != nil {
 		failing = 1
 	}
 	ch <- prometheus.MustNewConstMetric(cronFailingDesc, prometheus.GaugeValue, failing, key)

@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -38,7 +38,7 @@ func (jobCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 	var samples []jobSample
 	unconfirmed := c.reader.Staleness().Unconfirmed
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for _, j := range s.Jobs {
 			if !j.IsOneOff() { // its caller sees a failure, which must not raise an alert
 				samples = append(samples, sampleJob(s, j))
@@ -50,7 +50,7 @@ func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(value), j.key)
 		}
 		gauge(jobCrashLooping, j.health.CrashLooping)
-		gauge(jobUnconfirmed, len(unconfirmed[core.Key(j.key)]))
+		gauge(jobUnconfirmed, len(unconfirmed[fsm.Key(j.key)]))
 		gauge(jobRestarts, j.health.Restarts)
 		collectTimestamp(ch, jobFailure, j.failed, j.key)
 		if j.service {
@@ -69,17 +69,17 @@ type jobSample struct {
 	failed  time.Time // zero for a cron job, whose failed runs have a separate metric
 }
 
-func sampleJob(s *core.State, j *core.Job) jobSample {
+func sampleJob(s *fsm.State, j *fsm.Job) jobSample {
 	sample := jobSample{key: string(j.Key), service: j.Configs[j.Revision].Job.Service, health: service.JobHealth(s, j, time.Now())}
 	for i := range j.Size {
-		inst := s.Instances[core.Slot{Job: j.Key, Instance: i}]
-		if inst.Wanted == core.Runs {
+		inst := s.Instances[fsm.Slot{Job: j.Key, Instance: i}]
+		if inst.Wanted == fsm.Runs {
 			sample.wanted++
 		}
-		if inst.Wanted != core.Done || j.Cron != nil {
+		if inst.Wanted != fsm.Done || j.Cron != nil {
 			continue
 		}
-		if t := s.Tasks[inst.Task]; t != nil && t.Status != core.TaskFinished && t.Since().After(sample.failed) {
+		if t := s.Tasks[inst.Task]; t != nil && t.Status != fsm.TaskFinished && t.Since().After(sample.failed) {
 			sample.failed = t.Since()
 		}
 	}

@@ -5,8 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -29,7 +29,7 @@ func (restartCollector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c restartCollector) Collect(ch chan<- prometheus.Metric) {
 	budgets := map[string]*v1.RestartBudget{}
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for key, j := range s.Jobs {
 			if b := service.RestartBudget(s, j); b != nil {
 				budgets[string(key)] = b

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -25,8 +25,8 @@ func (c slaCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c slaCollector) Collect(ch chan<- prometheus.Metric) {
-	jobs, tasks := map[core.Key]*core.Job{}, map[core.Key][]*core.Task{}
-	c.reader.View(func(state *core.State) {
+	jobs, tasks := map[fsm.Key]*fsm.Job{}, map[fsm.Key][]*fsm.Task{}
+	c.reader.View(func(state *fsm.State) {
 		for key, j := range state.Jobs {
 			if j.Configs[j.Revision].Job.Service {
 				jobs[key], tasks[key] = j, state.TasksOf(key)

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -42,13 +42,13 @@ func TestChangeMetrics(t *testing.T) {
 
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("sum", 1), `"service": true`, `"cron_schedule": "0 12 1 1 *", "cron_collision_policy": "queue"`, 1), nil)
 	const sum = "/v1/jobs/www/prod/sum"
-	for _, status := range []core.Status{core.TaskFailed, core.TaskFinished, core.TaskFinished} {
+	for _, status := range []fsm.Status{fsm.TaskFailed, fsm.TaskFinished, fsm.TaskFinished} {
 		f.mustDo(http.MethodPost, sum+"/cron/start", `{}`, nil)
 		var job v1.JobStatus
 		f.mustDo(http.MethodGet, sum, "", &job)
 		id := job.Each[0].Task.ID
-		f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "A1"}})
-		f.propose(core.Event{Reported: &core.Reported{Task: id, Status: status, Agent: "A1"}})
+		f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "A1"}})
+		f.propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: status, Agent: "A1"}})
 	}
 	series := func(name, result string, count int) string {
 		return fmt.Sprintf(`dewar_scheduler_cron_%s{key="www/prod/sum"%s} %d`, name, result, count)

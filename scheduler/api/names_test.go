@@ -11,9 +11,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
@@ -79,7 +79,7 @@ func TestQuotaRoles(t *testing.T) {
 		if err := c.Do(t.Context(), http.MethodPut, client.QuotaPath(role), limit, nil); !isClientError(err) {
 			t.Errorf("set a quota for %q: %v, want a rejection", role, err)
 		}
-		f.propose(core.Event{QuotaSet: &core.QuotaSet{Role: role, Quota: core.Quota{GPU: new(2)}}})
+		f.propose(fsm.Event{QuotaSet: &fsm.QuotaSet{Role: role, Quota: fsm.Quota{GPU: new(2)}}})
 		for _, in := range []v1.Resources{limit, {}} {
 			var list v1.Quotas
 			err := errors.Join(c.Do(t.Context(), http.MethodPut, client.QuotaPath(role), in, nil), c.Do(t.Context(), http.MethodGet, "/v1/quotas", nil, &list))
@@ -99,15 +99,15 @@ func TestStoredJobsAndDrainsCanBeRemoved(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	c := &client.Client{URLs: []string{f.url}}
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	var web core.Config
+	var web fsm.Config
 	var id string
-	f.store.View(func(s *core.State) {
+	f.store.View(func(s *fsm.State) {
 		j := s.Jobs["www/prod/web"]
-		web, id = *j.Configs[j.Revision], s.Instances[core.Slot{Job: j.Key}].Task
+		web, id = *j.Configs[j.Revision], s.Instances[fsm.Slot{Job: j.Key}].Task
 	})
 	for _, name := range []string{".", "..", strings.Repeat("x", 256)} {
 		web.Job.Name = name
-		f.propose(core.Event{Created: &core.Created{Job: web.Job, Ports: web.Ports}})
+		f.propose(fsm.Event{Created: &fsm.Created{Job: web.Job, Ports: web.Ports}})
 		path := client.JobPath("www/prod/" + name)
 		if err := errors.Join(c.Do(t.Context(), http.MethodPost, path+"/update", []byte(jobFileText(name, 1)), nil), c.Do(t.Context(), http.MethodPost, path+"/kill", v1.Kill{}, nil)); err != nil {
 			t.Errorf("stored job %q: %v", name, err)
@@ -116,9 +116,9 @@ func TestStoredJobsAndDrainsCanBeRemoved(t *testing.T) {
 	// Mesos reports host names of any form, and an agent's ID may have been drained before
 	// the agent was known.
 	for _, host := range []string{"bücher", "a b", strings.Repeat("x", 300), "agent-1"} {
-		f.propose(core.Event{Drained: &core.Drained{Hosts: []string{host}}})
+		f.propose(fsm.Event{Drained: &fsm.Drained{Hosts: []string{host}}})
 		if host == "agent-1" {
-			f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: host, Host: "h"}})
+			f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: host, Host: "h"}})
 		}
 		var left v1.Drains
 		if err := c.Do(t.Context(), http.MethodPost, "/v1/cluster/activate", v1.Activation{Hosts: []string{host}}, &left); err != nil || len(left.Drains) > 0 {

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -25,12 +25,13 @@ func (c *call) caller() service.Caller {
 		IdempotencyKey: c.r.Header.Get("Idempotency-Key"),
 		IfVersion:      c.query("if_version"),
 		Deployment:     c.r.Header.Get(v1.DeploymentHeader),
+		PendingJobs:    c.r.Header.Get(v1.PendingJobsHeader),
 	}
 }
 
 // jobKey returns the job key in the request path.
-func (c *call) jobKey() core.Key {
-	return core.Key(c.r.PathValue("role") + "/" + c.r.PathValue("environment") + "/" + c.r.PathValue("name"))
+func (c *call) jobKey() fsm.Key {
+	return fsm.Key(c.r.PathValue("role") + "/" + c.r.PathValue("environment") + "/" + c.r.PathValue("name"))
 }
 
 func (c *call) query(name string) string { return c.r.URL.Query().Get(name) }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -22,12 +22,12 @@ func TestRestartBudgetViews(t *testing.T) {
 	f.mustDo(http.MethodPost, "/v1/jobs", file, nil)
 	request := health.RestartRequest{ID: 1, State: health.RestartWaiting, Process: "app", Check: "db", Since: 1}
 	for i := range 5 {
-		f.reportHealth(i, core.TaskRunning, health.Summary{Listed: true, Restart: request.Handle()})
+		f.reportHealth(i, fsm.TaskRunning, health.Summary{Listed: true, Restart: request.Handle()})
 	}
-	f.reportHealth(5, core.TaskRunning, readySummary)
-	f.propose(core.Event{RestartsReviewed: &core.RestartsReviewed{Job: "www/prod/web"}})
+	f.reportHealth(5, fsm.TaskRunning, readySummary)
+	f.propose(fsm.Event{RestartsReviewed: &fsm.RestartsReviewed{Job: "www/prod/web"}})
 	request.State = health.RestartGranted
-	f.reportHealth(0, core.TaskRunning, health.Summary{Reason: "check app/db is failing", Restart: request.Handle()})
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "check app/db is failing", Restart: request.Handle()})
 
 	status := f.jobStatus()
 	var why, whyOne v1.Why

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -20,10 +20,10 @@ func versionedJob(version, settings string) string {
 // newUpdatingService has two ready instances of revision 1, and has begun to update them.
 func newUpdatingService(t *testing.T, settings string) *fixture {
 	f := newFixture(t, service.Config{})
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
 	f.mustDo(http.MethodPost, "/v1/jobs", versionedJob("v1", settings), nil)
-	f.reportHealth(0, core.TaskRunning, readySummary)
-	f.reportHealth(1, core.TaskRunning, readySummary)
+	f.reportHealth(0, fsm.TaskRunning, readySummary)
+	f.reportHealth(1, fsm.TaskRunning, readySummary)
 	f.mustDo(http.MethodPost, webPath+"/update", versionedJob("v2", settings), nil)
 	return f
 }
@@ -33,7 +33,7 @@ func TestViewsShowTheRevisionsThatRun(t *testing.T) {
 	f := newUpdatingService(t, settings)
 	f.mustDo(http.MethodPost, webPath+"/update/abort", "{}", nil)
 	for _, i := range f.jobStatus().Each {
-		f.propose(core.Event{Reported: &core.Reported{Task: i.Task.ID, Status: core.TaskKilled}})
+		f.propose(fsm.Event{Reported: &fsm.Reported{Task: i.Task.ID, Status: fsm.TaskKilled}})
 	}
 	status := f.jobStatus()
 	if got, want := jobs.Status(&status, time.Now()), "revision 2 on instances 0-1"; !strings.Contains(got, want) {
@@ -66,13 +66,13 @@ func TestOverlappingInstanceIsReady(t *testing.T) {
 
 func TestRestartFailureIsReported(t *testing.T) {
 	f := newMixedService(t)
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
 	f.mustDo(http.MethodPost, webPath+"/restart", "{}", nil)
 	var began time.Time
-	f.store.View(func(s *core.State) { began = s.Jobs["www/prod/web"].Rolling.Began })
+	f.store.View(func(s *fsm.State) { began = s.Jobs["www/prod/web"].Rolling.Began })
 	const failure = `{"code":"replacement_crash_loop","args":["2","exit status 1"]}`
-	stop := []core.Replaced{{Instance: 2, Was: core.WasUnlisted}}
-	f.propose(core.Event{RestartAdvanced: &core.RestartAdvanced{Job: "www/prod/web", Began: began, Stop: stop, End: true, Failure: failure}})
+	stop := []fsm.Replaced{{Instance: 2, Was: fsm.WasUnlisted}}
+	f.propose(fsm.Event{RestartAdvanced: &fsm.RestartAdvanced{Job: "www/prod/web", Began: began, Stop: stop, End: true, Failure: failure}})
 
 	const want = "the replacement of instance 2 is in a crash loop: exit status 1; not restarted: instances 0-1"
 	status := f.jobStatus()

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -31,12 +31,12 @@ func TestReadRoleSeesNoCredentialsInMessages(t *testing.T) {
 	process := task.DefaultProcess()
 	process.Name, process.Argv = "p", []string{"serve", url}
 	job.Task.Image, job.Task.Processes = "app:hunter2@registry.example/web@sha256:1", []task.Process{process}
-	f.propose(core.Event{Created: &core.Created{Job: job}})
+	f.propose(fsm.Event{Created: &fsm.Created{Job: job}})
 	var status v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &status)
 	id := status.Each[0].Task.ID
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "a", Host: "h"}})
-	f.propose(core.Event{Reported: &core.Reported{Task: id, Status: core.TaskFailed, Message: "cannot connect to " + url}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "a", Host: "h"}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: fsm.TaskFailed, Message: "cannot connect to " + url}})
 	f.mustDo(http.MethodPost, "/v1/cluster/drain", `{"hosts": ["h"], "reason": "see `+url+`"}`, nil)
 
 	for _, path := range []string{webPath, webPath + "/config", webPath + "/history", webPath + "/why", "/v1/tasks/" + id, "/v1/events?after=0", "/v1/cluster/drains"} {

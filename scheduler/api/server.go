@@ -32,7 +32,9 @@ func Listen(svc *service.Service, c Config) (*Server, error) {
 		return nil, err
 	}
 	server := web.NewServer(h, logging.NewErrorLog(c.Log))
+	server.ConnContext = withSocket
 	server.MaxHeaderBytes = maxHeaderSize
+	server.HTTP2 = &http.HTTP2Config{WriteByteTimeout: stallTimeout} // a stream's deadline does not end a write to a full socket
 	server.RegisterOnShutdown(h.cancelStreams)
 	if c.TLS != nil {
 		if _, err := c.TLS.Certificate(); err != nil {

@@ -15,10 +15,10 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -43,7 +43,7 @@ func newTokenFixture(t *testing.T, c service.Config) *tokenFixture {
 	f.fixture = newFixture(t, c)
 	f.token, f.adminLine = client.NewToken("root", v1.RoleAdmin)
 	f.setTokens()
-	f.propose(core.Event{Framework: &core.Framework{ID: "f"}})
+	f.propose(fsm.Event{Framework: &fsm.Framework{ID: "f"}})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 2), nil)
 	f.startTask(0, 1)
 	return f
@@ -161,8 +161,8 @@ func TestSearchesDoNotDelayOtherRoles(t *testing.T) {
 	observer.Local = f.local
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("big", 1), "www", "team", 1), nil)
 	var id string
-	f.store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: "team/prod/big"}].Task })
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "h0", Host: "h0"}})
+	f.store.View(func(s *fsm.State) { id = s.Instances[fsm.Slot{Job: "team/prod/big"}].Task })
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "h0", Host: "h0"}})
 	for range 8 {
 		f.follow(f.token, "/v1/jobs/team/prod/big/logs", `{"grep": "endless", "lines": 10}`)
 	}

@@ -5,28 +5,28 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 // setStatus reports the status of an instance's newest task.
-func (f *fixture) setStatus(instance int, status core.Status, message string) {
+func (f *fixture) setStatus(instance int, status fsm.Status, message string) {
 	f.Helper()
 	var job v1.JobStatus
 	f.mustDo(http.MethodGet, webPath, "", &job)
 	t := job.Each[instance].Task
 	if t.Status == "PENDING" {
-		f.propose(core.Event{Assigned: &core.Assigned{Task: t.ID, Agent: "A1"}})
+		f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: t.ID, Agent: "A1"}})
 	}
-	f.propose(core.Event{Reported: &core.Reported{Task: t.ID, Status: status, Agent: "A1", Message: message}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: t.ID, Status: status, Agent: "A1", Message: message}})
 }
 
 func TestUpdates(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 2), nil)
-	f.setStatus(0, core.TaskRunning, "")
-	f.setStatus(1, core.TaskRunning, "")
+	f.setStatus(0, fsm.TaskRunning, "")
+	f.setStatus(1, fsm.TaskRunning, "")
 	next := strings.Replace(strings.Replace(jobFileText("web", 2), "serve", "sing", 1), `"service": true`, `"service": true, "update_config": {"watch": 0}`, 1)
 
 	var apiErr v1.Refusal
@@ -46,8 +46,8 @@ func TestUpdates(t *testing.T) {
 	}
 	f.mustDo(http.MethodPost, webPath+"/update/pause", `{"reason": "lunch"}`, nil)
 	f.mustDo(http.MethodPost, webPath+"/update/resume", `{}`, nil)
-	f.setStatus(0, core.TaskKilled, "")
-	f.setStatus(0, core.TaskFailed, "no such song")
+	f.setStatus(0, fsm.TaskKilled, "")
+	f.setStatus(0, fsm.TaskFailed, "no such song")
 	var updates v1.Updates
 	f.mustDo(http.MethodGet, webPath+"/updates", "", &updates)
 	u := updates.Updates[0]
@@ -75,7 +75,7 @@ func TestUpdates(t *testing.T) {
 	if len(u.Failures) != 1 || u.Failures[0].Instance != 0 || u.Failures[0].Message != "FAILED: no such song" {
 		t.Errorf("unexpected failures: %+v", u.Failures)
 	}
-	f.setStatus(0, core.TaskRunning, "")
+	f.setStatus(0, fsm.TaskRunning, "")
 	f.mustDo(http.MethodGet, webPath+"/updates", "", &updates)
 	if updates.Updates[0].Status != "ROLLED_BACK" || !updates.Updates[0].Over {
 		t.Errorf("after the automatic rollback: %+v", updates.Updates[0])

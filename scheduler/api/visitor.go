@@ -45,6 +45,19 @@ func (v *Visitor) Stream(w http.ResponseWriter, r *http.Request, serve http.Hand
 	}
 }
 
+// AwaitTurn limits the concurrent responses for a resource, as for a query of the API. On success the
+// caller must write its response to the returned writer, and then call release. Otherwise an error
+// response has been written.
+func (v *Visitor) AwaitTurn(w http.ResponseWriter, r *http.Request, resource string) (_ http.ResponseWriter, release func(), ok bool) {
+	turn, err := v.handler.turns.acquire(r.Context(), w, resource, maxTurns)
+	if err != nil {
+		c := &call{handler: v.handler, w: w, r: r}
+		c.writeError(err)
+		return nil, nil, false
+	}
+	return turn, turn.release, true
+}
+
 // Admit applies the API's HTTP checks and limits to a request in another protocol, as it would
 // for a route that requires minRole and, if leaderOnly is set, the leader. On success the caller
 // must write its response to the returned writer. Otherwise an error response has been written.
@@ -63,7 +76,7 @@ func (c *call) admitBasic(r *route) error {
 	}
 	if !c.principal.Can(r.minRole, service.NoJob) {
 		c.w.Header().Set("WWW-Authenticate", `Basic realm="Dewar"`)
-		return statusErrorf(http.StatusUnauthorized, "Authorization", "this request requires a token with the %s role, sent as the HTTP Basic password", r.minRole)
+		return statusErrorf(http.StatusUnauthorized, "Authorization", "this request requires a token with the %s role, sent as the HTTP Basic password; %s", r.minRole, c.svc.TokenRemedy())
 	}
 	if err := cmp.Or(c.rejectRebinding(), c.checkNode(r)); err != nil {
 		return err

@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -20,21 +20,21 @@ func TestWhyExplainsTerminatedInstances(t *testing.T) {
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("web", 2), `"service": true`, `"max_task_failures": 2`, 1), nil)
 	for _, exit := range []struct {
 		instance int
-		status   core.Status
+		status   fsm.Status
 		message  string
-	}{{0, core.TaskFinished, "every process has finished"}, {1, core.TaskFailed, "no such table"}, {1, core.TaskFailed, "no such table"}} {
+	}{{0, fsm.TaskFinished, "every process has finished"}, {1, fsm.TaskFailed, "no such table"}, {1, fsm.TaskFailed, "no such table"}} {
 		var id string
 		wait.Until(t, "a new task", func() bool {
-			f.store.View(func(s *core.State) {
-				inst := s.Instances[core.Slot{Job: "www/prod/web", Instance: exit.instance}]
-				if s.Tasks[inst.Task].Status == core.TaskPending {
+			f.store.View(func(s *fsm.State) {
+				inst := s.Instances[fsm.Slot{Job: "www/prod/web", Instance: exit.instance}]
+				if s.Tasks[inst.Task].Status == fsm.TaskPending {
 					id = inst.Task
 				}
 			})
 			return id != ""
 		})
-		f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000}}})
-		f.propose(core.Event{Reported: &core.Reported{Task: id, Status: exit.status, Agent: "A1", Message: exit.message}})
+		f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "A1", Host: "host1", Ports: map[string]int{"http": 31000}}})
+		f.propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: exit.status, Agent: "A1", Message: exit.message}})
 	}
 	var why v1.Why
 	f.mustDo(http.MethodGet, webPath+"/why", "", &why)
@@ -61,7 +61,7 @@ func TestWhyQuota(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPut, "/v1/quotas/www", `{"cpu": 1.5}`, nil)
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("web", 1), `"instances": 1`, `"instances": "all", "tier": "preferred"`, 1), nil)
-	f.propose(core.Event{Covered: &core.Covered{Job: "www/prod/web", Machines: 100}})
+	f.propose(fsm.Event{HostsCounted: &fsm.HostsCounted{Job: "www/prod/web", Machines: 100}})
 	var why v1.Why
 	f.mustDo(http.MethodGet, webPath+"/why", "", &why)
 	if !strings.Contains(why.Missing, "its quota is 1.5 CPUs") {
@@ -109,7 +109,7 @@ func TestWhyOfFailedCronRun(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", strings.Replace(jobFileText("web", 1), `"service": true`, `"cron_schedule": "0 3 * * *"`, 1), nil)
 	f.mustDo(http.MethodPost, webPath+"/cron/start", "{}", nil)
-	f.reportHealth(0, core.TaskFailed, readySummary)
+	f.reportHealth(0, fsm.TaskFailed, readySummary)
 	if got := strings.Join(f.causes("")[0], "\n"); strings.Contains(got, "stays stopped") || !strings.Contains(got, "in this cron run\ncron schedule: 0 3 * * *, next run") {
 		t.Errorf("want the next run:\n%s", got)
 	}

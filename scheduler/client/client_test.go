@@ -22,7 +22,7 @@ import (
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -259,7 +259,7 @@ func TestFollow(t *testing.T) {
 		}
 		return errStop
 	})
-	if got := strings.Join(seen, " "); !errors.Is(err, errStop) || got != "created1 scaled2 killed3" {
+	if got := strings.Join(seen, " "); !errors.Is(err, errStop) || got != "created2 scaled3 killed4" { // the first event upgrades the new log
 		t.Errorf("got events %q and error %v", got, err)
 	}
 }

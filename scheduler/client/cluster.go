@@ -73,6 +73,15 @@ func (c *Client) ListAgents(ctx context.Context) ([]v1.Agent, error) {
 	return list.Agents, err
 }
 
+// DiscoverAgents is like [Client.ListAgents], but also makes the leader request offers. An idle agent that has
+// joined in the last minutes then appears within a few seconds, so call it repeatedly. It requires the admin
+// role.
+func (c *Client) DiscoverAgents(ctx context.Context) ([]v1.Agent, error) {
+	var list v1.Agents
+	err := c.Do(ctx, http.MethodGet, "/v1/agents?discover=true", nil, &list)
+	return list.Agents, err
+}
+
 // ListOffers returns the resource offers that the scheduler is holding.
 func (c *Client) ListOffers(ctx context.Context) ([]v1.Offer, error) {
 	var list v1.Offers

@@ -15,5 +15,5 @@
 //
 // The package neither interprets responses nor defines flags.
 //
-// The package is stable: later releases of Dewar keep its import path and exported names.
+// The package is public: a change to its exported names requires an upgrade step in the changelog.
 package client

@@ -1,9 +1,9 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -15,6 +15,9 @@ import (
 
 // maxStalledAttempts limits the consecutive responses without progress, unless logs are followed.
 const maxStalledAttempts = 5
+
+// logBufferSize lets one system call read most batches.
+const logBufferSize = 256 << 10
 
 // Logs calls handle for each batch of the merged logs of a job, until they end, ctx is done or
 // handle returns an error. After a broken connection it resumes, on another node if necessary,
@@ -79,15 +82,15 @@ type logStream struct {
 // read returns nil when the response ends or the connection breaks.
 func (s *logStream) read(body io.Reader) error {
 	s.stalled++
-	for decoder := json.NewDecoder(body); !s.ended; {
-		var batch v1.LogBatch
-		if err := decoder.Decode(&batch); err != nil {
-			_, isSyntax := errors.AsType[*json.SyntaxError](err)
-			_, isType := errors.AsType[*json.UnmarshalTypeError](err)
-			if isSyntax || isType {
-				return fmt.Errorf("decode logs: %w", err)
-			}
+	var decoder logBatchDecoder
+	for reader := bufio.NewReaderSize(body, logBufferSize); !s.ended; {
+		line, readErr := reader.ReadString('\n')
+		batch, err := decoder.decode(line)
+		if err != nil && readErr != nil && (line == "" || line[0] == '{') { // the batch is incomplete
 			return nil
+		}
+		if err != nil {
+			return fmt.Errorf("decode logs: %w", err)
 		}
 		for key, value := range batch.Cursor {
 			s.stalled = 0
@@ -97,7 +100,7 @@ func (s *logStream) read(body io.Reader) error {
 			}
 		}
 		s.ended = batch.End
-		if err := s.handle(&batch); err != nil {
+		if err := s.handle(batch); err != nil {
 			return err
 		}
 	}

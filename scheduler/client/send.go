@@ -157,7 +157,7 @@ func (e *exchange) handleFailure(ctx context.Context, a *attempt) error {
 	case len(e.pending) > 0:
 		e.timer.Reset(e.retry.delay())
 	case e.isExhausted(ctx):
-		return e.retry.failure()
+		return e.retry.failure(ctx)
 	default:
 		if err := e.retry.wait(ctx); err != nil {
 			return err

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // TaskFilter selects tasks in [Client.ListTasks]. An empty field matches all tasks.
@@ -34,9 +34,16 @@ func (c *Client) Task(ctx context.Context, id string) (*v1.Task, error) {
 }
 
 // TaskRuns returns the recent runs of a task's processes. The error satisfies [IsNotFound] if the
-// observer of the task's host cannot report them, or if the scheduler is older than 0.14.
+// observer of the task's host cannot report them.
 func (c *Client) TaskRuns(ctx context.Context, id string) (*v1.TaskRuns, error) {
 	return call[v1.TaskRuns](ctx, c, http.MethodGet, "/v1/tasks/"+escapeSegment(id)+"/runs", nil)
+}
+
+// TaskQuotation returns the lines of a task's logs that explain its failure. process is the one that has
+// failed, or empty. The error satisfies [IsNotFound] if the observer of the task's host cannot quote them.
+func (c *Client) TaskQuotation(ctx context.Context, key, id, process string) (*v1.Quotation, error) {
+	path := withQuery(JobPath(key)+"/quotation", "task", id, "process", process)
+	return call[v1.Quotation](ctx, c, http.MethodGet, path, nil)
 }
 
 // ListEndpoints returns the endpoints of the jobs that match pattern, or of all jobs if it is

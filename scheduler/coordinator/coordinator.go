@@ -91,6 +91,7 @@ func MayStop(ctx context.Context, hosts []string, r Request) (bool, error) {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Close = true
+	req.GetBody = nil // with it, net/http repeats a request that HTTP/2 rejects, without a pause or a limit
 	if u.User != nil {
 		password, _ := u.User.Password()
 		req.SetBasicAuth(u.User.Username(), password)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/rejecting"
 )
 
 // exchange sends r to a coordinator that responds with response, and returns the request's body.
@@ -71,5 +72,14 @@ func TestResponses(t *testing.T) {
 		if _, got, _ := exchange(t, Request{}, response); got != want.dewar {
 			t.Errorf("%s: got %t, want %t", response, got, want.dewar)
 		}
+	}
+}
+
+func TestRejectedRequestIsNotRepeated(t *testing.T) {
+	server := rejecting.Start(t)
+	r := Request{Job: &task.Job{SLA: &task.SLAPolicy{Coordinator: server.URL}}, Transport: server.Client().Transport}
+	_, err := MayStop(t.Context(), []string{server.Listener.Addr().String()}, r)
+	if n := server.Requests.Load(); err == nil || n != 1 {
+		t.Errorf("got %v after %d requests, want an error after one", err, n)
 	}
 }

@@ -18,7 +18,9 @@ type observerClient interface {
 	service.UsageReader
 	service.VolumeReader
 	service.TaskExplainer
+	service.TaskQuoter
 	service.OverviewReader
+	service.SecretsChecker
 }
 
 // newObserverClient returns nil if access to the observers is not configured.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -53,9 +53,9 @@ func runRecover(out io.Writer, dir, path string, without []string) error {
 	if _, err := os.Lstat(path); err == nil {
 		return program.UsageError(fmt.Errorf("%s already exists; specify a different file", path))
 	}
-	var keys []core.Key
+	var keys []fsm.Key
 	for _, key := range without {
-		keys = append(keys, core.Key(key))
+		keys = append(keys, fsm.Key(key))
 	}
 	recovery, err := store.Recover(dir, keys)
 	if err != nil {

@@ -17,13 +17,14 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/dewarhq/dewar/internal/admintoken"
 	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/dns"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/place"
@@ -92,7 +93,7 @@ func (f *sizeFlag) Set(text string) error {
 func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.master.Masters, "master", "", "connect to `ADDR`: the Mesos masters (HOST:PORT,…) or their ZooKeeper ensemble (zk://HOST:PORT,…/mesos)")
 	f.BoolVar(&s.master.Secure, "master-https", false, "connect to the master with HTTPS")
-	f.StringVar(&s.master.TLS.CAPath, "master-ca-file", "", "verify the master with the CA certificates in `FILE`; if unset, the certificate is not verified")
+	f.StringVar(&s.master.TLS.CAPath, "master-ca-file", "", "verify the master with the CA certificates in `FILE` (default: those of the system)")
 	f.StringVar(&s.credential, "credential", "", "read the Mesos principal and secret from `FILE`, in the format that Mesos agents use")
 	f.StringVar(&s.master.Name, "framework", "dewar", "register with Mesos as the framework `NAME`")
 	f.StringSliceVar(&s.master.Roles, "role", []string{"*"}, "use the resources of the Mesos role `ROLE`; can be repeated")
@@ -111,19 +112,19 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.mesosRoot, "mesos-root", "/var/lib/mesos", "locate sandboxes in `DIR`, the agents' work directory; {host} is replaced with the agent's host name")
 	f.StringVar(&s.observers, "observers", "{host}:1339", "fetch logs from the observers at `ADDR` (requires --cert and --ca-file); specify local to read the logs from --mesos-root")
 
-	f.StringVar(&s.store.Dir, "dir", "/var/lib/dewar/scheduler", "store the replicated log, which holds all of the scheduler's state, in `DIR`")
+	f.StringVar(&s.store.Dir, "dir", admintoken.DefaultDir, "store the replicated log, which holds all of the scheduler's state, in `DIR`")
 	f.StringVar(&s.store.Name, "name", "", "identify this node as `NAME`, which must be unique (default: the host name)")
 	f.StringVar(&s.store.Bind, "peers", "", "listen on `ADDR` for other scheduler nodes; if unset, this is the only node")
 	f.StringVar(&s.store.Advertise, "peers-advertise", "", "advertise `ADDR` to other nodes (default: --peers)")
 	f.StringSliceVar(&s.store.Join, "join", nil, "join the cluster through the node at `ADDR`; can be repeated; three or more empty nodes that all list each other and themselves found one")
 	f.IntVar(&s.store.RaftMultiplier, "raft-multiplier", 1, "multiply the Raft timeouts by `N` (1 to 10), for fewer needless elections on slow hosts and a slower failover")
-	f.IntVar(&s.store.MaxFormat, "max-log-format", core.Format, "do not upgrade the log beyond format `N`, so that an older release can still read it")
+	f.IntVar(&s.store.MaxFormat, "max-log-format", fsm.Format, "do not upgrade the log beyond format `N`, so that the last release can still read it")
 
 	f.StringVar(&s.api.Listen, "listen", api.DefaultListen, "serve the API and the web UI on `ADDR`")
 	f.StringVar(&s.store.URL, "url", "", "`URL` at which clients reach the API (default: derived from --listen)")
 	f.StringVar(&s.dns.Listen, "dns-listen", "", "answer DNS queries for jobs on `ADDR`, over UDP and TCP and without authentication")
 	f.StringVar(&s.dns.Domain, "dns-domain", dns.DefaultDomain, "answer DNS queries for names in `DOMAIN`")
-	f.StringVar(&s.service.Tokens, "tokens", "", "read the API tokens and their roles from `FILE`; see \"dewar cluster token\"")
+	f.StringVar(&s.service.Tokens, "tokens", "", "read the API tokens and their roles from `FILE`; see \"dewar cluster token\"; if unset, accept only the token in the file admin-token in --dir")
 	f.StringVar(&s.service.Cluster, "cluster", "", "accept only jobs for the cluster `NAME`")
 	f.StringVar(&s.auroraPath, "aurora-zk-path", "", "announce the leader to Aurora clients at `PATH` in ZooKeeper: a path in the ensemble of --master, or zk://HOST:PORT,…/PATH")
 	f.IntVar(&s.service.MaxInstances, "max-instances", service.DefaultMaxInstances, "allow at most `N` instances per job")
@@ -139,16 +140,17 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.cert, "cert", "", "read this node's TLS certificate, for the API and for other nodes, from `FILE`")
 	f.StringVar(&s.key, "key", "", "read the private key for --cert from `FILE`")
 	f.StringVar(&s.caFile, "ca-file", "", "verify other nodes and observers with the CA certificates in `FILE`")
-	f.BoolVar(&s.insecure, "insecure", false, "accept connections from other hosts without tokens and TLS")
+	f.BoolVar(&s.insecure, "insecure", false, "accept connections from other hosts without TLS; without --tokens, also make every client an admin")
 	s.log.AddFlags(f)
 	flags.AddFile(f, "/etc/dewar/scheduler.yaml")
-	flags.AddAliases(f)
 }
 
 // complete derives further settings from the options, and returns all validation errors.
 func (s *settings) complete() error {
 	var errs []error
-	s.master.TLS.Verify = s.master.TLS.CAPath != ""
+	// Whoever controls reverse DNS could choose a name for which a public CA gives them a certificate.
+	s.master.TLS.ReverseDNS = s.master.TLS.CAPath != ""
+	s.master.TLS.CASetting = "master-ca-file"
 	s.tls = s.newTLSLoader()
 	s.master.TLS.Loader = s.tls
 	s.api.TLS = s.tls
@@ -211,7 +213,7 @@ func (s *settings) defaultURL() string {
 }
 
 // sandboxDir returns the working directory of a task's processes on its host.
-func (s *settings) sandboxDir(framework string, t *core.Task) string {
+func (s *settings) sandboxDir(framework string, t *fsm.Task) string {
 	root := strings.ReplaceAll(s.mesosRoot, "{host}", t.Host)
 	return task.Dir(filepath.Join(root, "slaves", t.Agent, "frameworks", framework, "executors", t.ExecutorID(), "runs/latest")).Sandbox()
 }
@@ -224,16 +226,22 @@ func (s *settings) placeConfig() place.Config {
 // readCredential reads a file in the format of mesos-agent's --credential: JSON, or
 // two words.
 func readCredential(path string) (principal, secret string, err error) {
-	text, err := safefile.ReadLimited(path, safefile.MaxConfigSize)
+	text, err := safefile.ReadText(path)
 	if err != nil {
 		return "", "", fmt.Errorf("read the Mesos credential: %w", err)
 	}
 	var c struct{ Principal, Secret string }
-	if err := json.Unmarshal(text, &c); err == nil && c.Principal != "" {
-		return c.Principal, c.Secret, nil
+	if strings.IndexAny(strings.TrimSpace(text), `{["`) == 0 {
+		err = json.Unmarshal([]byte(text), &c)
+	} else if words := strings.Fields(text); len(words) == 2 {
+		c.Principal = words[0]
+		c.Secret = words[1]
 	}
-	if words := strings.Fields(string(text)); len(words) == 2 {
-		return words[0], words[1], nil
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok { // its message may quote a part of the secret
+		return "", "", fmt.Errorf("invalid Mesos credential in %s: JSON syntax error at byte %d", path, syntax.Offset)
+	}
+	if err == nil && c.Principal != "" {
+		return c.Principal, c.Secret, nil
 	}
 	return "", "", fmt.Errorf(`invalid Mesos credential in %s: expected a principal and a secret, or {"principal": "…", "secret": "…"}`, path)
 }

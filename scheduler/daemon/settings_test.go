@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dewarhq/dewar/internal/config/flags"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // parseSettings parses flags and an environment as the program does.
@@ -59,7 +59,7 @@ func TestSettings(t *testing.T) {
 		if s.store.URL != "http://127.0.0.1:80" {
 			t.Errorf(`store.URL = %q, want "http://127.0.0.1:80"`, s.store.URL)
 		}
-		if dir := s.sandboxDir("F", &core.Task{ID: "T", Agent: "S"}); dir != "/var/lib/mesos/slaves/S/frameworks/F/executors/T/runs/latest/sandbox" {
+		if dir := s.sandboxDir("F", &fsm.Task{ID: "T", Agent: "S"}); dir != "/var/lib/mesos/slaves/S/frameworks/F/executors/T/runs/latest/sandbox" {
 			t.Errorf("sandboxDir() = %s", dir)
 		}
 	}
@@ -76,26 +76,24 @@ func TestInvalidSettings(t *testing.T) {
 			t.Errorf("error does not mention %q: %v", part, err)
 		}
 	}
-	_, err = parseSettings(t, []string{"DEWAR_INSECURE=perhaps", "DEWAR_MOST_INSTANCES=many"})
-	if want := "invalid DEWAR_INSECURE \"perhaps\": expected true or false\ninvalid DEWAR_MOST_INSTANCES \"many\": expected an integer"; err == nil || err.Error() != want {
+	_, err = parseSettings(t, []string{"DEWAR_INSECURE=perhaps", "DEWAR_MAX_INSTANCES=many"})
+	if want := "invalid DEWAR_INSECURE \"perhaps\": expected true or false\ninvalid DEWAR_MAX_INSTANCES \"many\": expected an integer"; err == nil || err.Error() != want {
 		t.Errorf("got %v\nwant %s", err, want)
 	}
 }
 
-func TestAliases(t *testing.T) {
+func TestSourcesOfSetting(t *testing.T) {
 	for _, test := range []struct {
 		name, flag, env, file string
 		want                  int
 		wantErr               string
 	}{
-		{name: "flag", flag: "--most-instances=1", want: 1},
-		{name: "variable", env: "DEWAR_MOST_INSTANCES=2", want: 2},
-		{name: "file", file: "most-instances: 3", want: 3},
-		{name: "old flag overrides new variable", flag: "--most-instances=1", env: "DEWAR_MAX_INSTANCES=2", want: 1},
-		{name: "new flag overrides old variable", flag: "--max-instances=1", env: "DEWAR_MOST_INSTANCES=2", want: 1},
-		{name: "old variable overrides new key", env: "DEWAR_MOST_INSTANCES=2", file: "max-instances: 3", want: 2},
-		{name: "new variable overrides old variable", env: "DEWAR_MAX_INSTANCES=2 DEWAR_MOST_INSTANCES=3", want: 2},
-		{name: "both keys", file: "most-instances: 3\nmax-instances: 4", want: 3, wantErr: ":2: max-instances is already set on line 1, as most-instances"},
+		{name: "flag", flag: "--max-instances=1", want: 1},
+		{name: "variable", env: "DEWAR_MAX_INSTANCES=2", want: 2},
+		{name: "file", file: "max-instances: 3", want: 3},
+		{name: "flag overrides variable", flag: "--max-instances=1", env: "DEWAR_MAX_INSTANCES=2", want: 1},
+		{name: "variable overrides file", env: "DEWAR_MAX_INSTANCES=2", file: "max-instances: 3", want: 2},
+		{name: "former name", file: "most-instances: 3", want: 4000, wantErr: `:1: unknown setting "most-instances"; did you mean max-instances?`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "scheduler.yaml")

@@ -12,7 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 )
 
 const (
@@ -64,14 +65,14 @@ func (b *addressBook) run(ctx context.Context, source Source) error {
 // refresh resolves the host names that are new or stale, and forgets those no longer needed.
 func (b *addressBook) refresh(ctx context.Context, source Source) {
 	needed := map[string]bool{}
-	source.View(func(s *core.State) {
+	source.View(func(s *fsm.State) {
 		for _, a := range s.Agents {
 			if a.IP == "" && a.Host != "" {
 				needed[a.Host] = true
 			}
 		}
 		for _, v := range s.Volumes {
-			if s.VolumeIP(v) == "" {
+			if query.VolumeIP(s, v) == "" {
 				needed[v.Host] = true
 			}
 		}

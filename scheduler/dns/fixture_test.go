@@ -13,7 +13,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -27,12 +27,12 @@ type fixture struct {
 	age     atomic.Int64 // a time.Duration
 
 	mu    sync.RWMutex
-	state core.State
+	state fsm.State
 }
 
 func newFixture(tb testing.TB) *fixture {
 	f := &fixture{TB: tb, addr: ports.Address(tb)}
-	f.apply(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
+	f.apply(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
 	server, err := Listen(f, Config{Listen: f.addr, Log: logging.NewFunc(tb.Logf)})
 	if err != nil {
 		tb.Fatal(err)
@@ -53,14 +53,14 @@ func (f *fixture) Ready() bool { return !f.loading.Load() }
 
 func (f *fixture) Age() time.Duration { return time.Duration(f.age.Load()) }
 
-func (f *fixture) View(fn func(*core.State)) uint64 {
+func (f *fixture) View(fn func(*fsm.State)) uint64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	fn(&f.state)
 	return 1
 }
 
-func (f *fixture) apply(e core.Event) []*core.Task {
+func (f *fixture) apply(e fsm.Event) []*fsm.Task {
 	f.Helper()
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -73,7 +73,7 @@ func (f *fixture) apply(e core.Event) []*core.Task {
 }
 
 // create creates a service with the port http, and returns its pending tasks by instance.
-func (f *fixture) create(key core.Key, instances int, changes ...func(*task.Job)) []*core.Task {
+func (f *fixture) create(key fsm.Key, instances int, changes ...func(*task.Job)) []*fsm.Task {
 	f.Helper()
 	job := task.DefaultJob()
 	job.Role, job.Environment, job.Name = key.Parts()
@@ -85,24 +85,24 @@ func (f *fixture) create(key core.Key, instances int, changes ...func(*task.Job)
 		change(&job)
 	}
 	job.Task.FillIn()
-	tasks := f.apply(core.Event{Created: &core.Created{Job: job, Ports: []string{"http"}}})
-	slices.SortFunc(tasks, func(a, b *core.Task) int { return a.Instance - b.Instance })
+	tasks := f.apply(fsm.Event{Created: &fsm.Created{Job: job, Ports: []string{"http"}}})
+	slices.SortFunc(tasks, func(a, b *fsm.Task) int { return a.Instance - b.Instance })
 	return tasks
 }
 
 // assign assigns a task to an agent with the given address. Its port is portOf(t.Instance).
-func (f *fixture) assign(t *core.Task, host, ip string) {
+func (f *fixture) assign(t *fsm.Task, host, ip string) {
 	f.Helper()
-	f.apply(core.Event{Assigned: &core.Assigned{Task: t.ID, Agent: host, Host: host, IP: ip, Ports: map[string]int{"http": portOf(t.Instance)}}})
+	f.apply(fsm.Event{Assigned: &fsm.Assigned{Task: t.ID, Agent: host, Host: host, IP: ip, Ports: map[string]int{"http": portOf(t.Instance)}}})
 }
 
-func (f *fixture) report(t *core.Task, ready bool) {
+func (f *fixture) report(t *fsm.Task, ready bool) {
 	f.Helper()
-	f.apply(core.Event{Reported: &core.Reported{Task: t.ID, Status: core.TaskRunning, Ready: &ready}})
+	f.apply(fsm.Event{Reported: &fsm.Reported{Task: t.ID, Status: fsm.TaskRunning, Ready: &ready}})
 }
 
 // run creates a service whose instances are ready, each on the agent ipOf(instance).
-func (f *fixture) run(key core.Key, instances int) []*core.Task {
+func (f *fixture) run(key fsm.Key, instances int) []*fsm.Task {
 	f.Helper()
 	tasks := f.create(key, instances)
 	for i, t := range tasks {

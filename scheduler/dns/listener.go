@@ -1,10 +1,14 @@
 package dns
 
 import (
+	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/dewarhq/dewar/internal/accept"
 )
 
 const (
@@ -21,11 +25,13 @@ const (
 // clients do not delay the others. Only one goroutine may call Accept.
 type listener struct {
 	net.Listener
+	log  *slog.Logger
 	open []*clientConn // oldest first
 }
 
 func (l *listener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
+	// dns.Server would retry at once.
+	conn, err := accept.Next(l.Listener, func(err error) { l.log.Error(fmt.Sprintf("accept DNS connection: %v", err)) })
 	if err != nil {
 		return nil, err
 	}

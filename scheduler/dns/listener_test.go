@@ -1,8 +1,12 @@
 package dns
 
 import (
+	"context"
 	"io"
 	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -62,5 +66,50 @@ func TestIdleConnectionsMakeRoom(t *testing.T) {
 	}
 	if _, err := clients[0].Read(make([]byte, 1)); err != io.EOF {
 		t.Errorf("read from the oldest connection: %v, want EOF", err)
+	}
+}
+
+// exhaustedListener fails as in a process without file descriptors, until it is released.
+type exhaustedListener struct {
+	net.Listener
+	released atomic.Bool
+	attempts atomic.Int64
+}
+
+func (l *exhaustedListener) Accept() (net.Conn, error) {
+	if l.released.Load() {
+		return l.Listener.Accept()
+	}
+	l.attempts.Add(1)
+	return nil, &net.OpError{Op: "accept", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
+}
+
+func TestServerWaitsForDescriptors(t *testing.T) {
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &exhaustedListener{Listener: socket}
+	server, err := Listen(newFixture(t), Config{Listener: l})
+	if err != nil {
+		t.Fatal(err)
+	}
+	start := time.Now()
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- server.Serve(ctx) }()
+
+	wait.Until(t, "a third attempt", func() bool { return l.attempts.Load() >= 3 })
+	if attempts, elapsed := l.attempts.Load(), time.Since(start); attempts > 1+int64(elapsed/(50*time.Millisecond)) {
+		t.Errorf("%d attempts to accept in %v", attempts, elapsed)
+	}
+	l.released.Store(true)
+	client := dns.Client{Net: "tcp", Timeout: wait.DefaultTimeout}
+	if _, _, err := client.Exchange(new(dns.Msg).SetQuestion(web, dns.TypeA), server.Addr()); err != nil {
+		t.Errorf("query after descriptors became available: %v", err)
+	}
+	cancel()
+	if err := <-done; err != nil {
+		t.Error(err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/bubble"
 )
@@ -15,27 +15,27 @@ import (
 const outageName = "web.prod.www.dewar.internal."
 
 // setStatus reports a status as the master does, and fires the timers that are due.
-func (f *fixture) setStatus(t *core.Task, status core.Status) {
+func (f *fixture) setStatus(t *fsm.Task, status fsm.Status) {
 	f.Helper()
-	f.apply(core.Event{Reported: &core.Reported{Task: t.ID, Status: status}})
-	f.apply(core.Event{Woken: &core.Woken{}})
+	f.apply(fsm.Event{Reported: &fsm.Reported{Task: t.ID, Status: status}})
+	f.apply(fsm.Event{Woken: &fsm.Woken{}})
 }
 
 func TestUnreachableTasksStayUntilAnotherServes(t *testing.T) {
 	f := newFixture(t)
 	tasks := f.run("www/prod/web", 3)
 	f.report(tasks[2], false)
-	f.setStatus(tasks[2], core.TaskPartitioned)
-	f.setStatus(tasks[0], core.TaskPartitioned)
+	f.setStatus(tasks[2], fsm.TaskPartitioned)
+	f.setStatus(tasks[0], fsm.TaskPartitioned)
 	f.check(outageName, dns.TypeA, "NOERROR", ipOf(1))
 
-	f.setStatus(tasks[1], core.TaskPartitioned)
-	if status := f.state.Tasks[tasks[1].ID].Status; status != core.TaskLost {
+	f.setStatus(tasks[1], fsm.TaskPartitioned)
+	if status := f.state.Tasks[tasks[1].ID].Status; status != fsm.TaskLost {
 		t.Fatalf("the task is %s, want LOST", status)
 	}
 	f.check(outageName, dns.TypeA, "NOERROR", ipOf(0), ipOf(1))
 	f.check("1."+outageName, dns.TypeA, "NOERROR", ipOf(1))
-	f.apply(core.Event{Killed: &core.Killed{Job: "www/prod/web", Instances: []int{1}}})
+	f.apply(fsm.Event{Killed: &fsm.Killed{Job: "www/prod/web", Instances: []int{1}}})
 	target := taskLabel(tasks[0]) + ".0." + outageName
 	f.check("_http._tcp."+outageName, dns.TypeSRV, "NOERROR", "0 1 31000 "+target)
 	f.check(target, dns.TypeA, "NOERROR", ipOf(0))
@@ -46,7 +46,7 @@ func TestUnreachableTasksStayUntilAnotherServes(t *testing.T) {
 	f.check(outageName, dns.TypeA, "NOERROR", ipOf(0))
 	f.report(replacement, true)
 	f.check(outageName, dns.TypeA, "NOERROR", ipOf(9))
-	f.setStatus(replacement, core.TaskFailed)
+	f.setStatus(replacement, fsm.TaskFailed)
 	f.check(outageName, dns.TypeA, "NOERROR", "SOA")
 }
 
@@ -55,9 +55,9 @@ func TestUnreachableTaskLeavesWhenItIsGone(t *testing.T) {
 	only := f.create("www/prod/web", 1, func(j *task.Job) { j.PartitionPolicy.Reschedule = false })[0]
 	f.assign(only, "host0", ipOf(0))
 	f.report(only, true)
-	f.setStatus(only, core.TaskPartitioned)
+	f.setStatus(only, fsm.TaskPartitioned)
 	f.check(outageName, dns.TypeA, "NOERROR", ipOf(0))
-	f.setStatus(only, core.TaskLost)
+	f.setStatus(only, fsm.TaskLost)
 	f.check(outageName, dns.TypeA, "NOERROR", "SOA")
 }
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -103,7 +103,7 @@ func TestGuideWithDnsmasqAndHAProxy(t *testing.T) {
 	startDaemon(t, "global\n  stats socket ipv4@"+admin+"\n"+config, haproxy, "-db", "-f")
 
 	wait.Until(t, "HAProxy to have 50 servers", func() bool { return slices.Equal(haproxyServers(admin), want) })
-	f.apply(core.Event{Killed: &core.Killed{Job: "www/prod/web", Instances: []int{0}}})
+	f.apply(fsm.Event{Killed: &fsm.Killed{Job: "www/prod/web", Instances: []int{0}}})
 	wait.Until(t, "HAProxy to drop the stopped instance", func() bool {
 		got := haproxyServers(admin)
 		if len(got) < len(want)-1 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 const (
@@ -69,7 +69,7 @@ func (r *responder) answer(resp *dns.Msg, q dns.Question, maxSize int) {
 	labels := dns.SplitDomainName(strings.ToLower(q.Name))
 	labels = labels[:len(labels)-dns.CountLabel(r.domain)]
 	var n node
-	cursor := r.source.View(func(s *core.State) { n = r.zone.lookup(s, labels) })
+	cursor := r.source.View(func(s *fsm.State) { n = r.zone.lookup(s, labels) })
 
 	if unresolved := r.addTargets(resp, n, q, maxSize); unresolved { // a negative answer would make clients drop the instances
 		resp.Rcode = dns.RcodeServerFailure

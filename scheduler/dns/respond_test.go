@@ -6,7 +6,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // A response has every answer that fits, and if that is all of them, every address that fits.
@@ -14,7 +14,7 @@ func TestAnswersComeBeforeAddresses(t *testing.T) {
 	f := newFixture(t)
 	r := &responder{source: f, domain: "dewar.internal."}
 	for instances := 1; instances <= 30; instances++ {
-		f.run(core.Key(fmt.Sprintf("www/prod/w%d", instances)), instances)
+		f.run(fsm.Key(fmt.Sprintf("www/prod/w%d", instances)), instances)
 		for _, size := range []int{512, 1232} {
 			req := new(dns.Msg).SetQuestion(fmt.Sprintf("_http._tcp.w%d.prod.www.dewar.internal.", instances), dns.TypeSRV)
 			resp := r.respond(req.SetEdns0(uint16(size), false), false)

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -32,7 +32,7 @@ const (
 
 // Source is the state of a node; see store.Store.
 type Source interface {
-	View(func(*core.State)) (cursor uint64)
+	View(func(*fsm.State)) (cursor uint64)
 	Ready() bool
 	Age() time.Duration
 }
@@ -69,7 +69,7 @@ func (c Config) Validate() error {
 func (c Config) domain() string { return dns.CanonicalName(cmp.Or(c.Domain, DefaultDomain)) }
 
 // JobName returns the domain name of a job, or "" if DNS is disabled.
-func (c Config) JobName(key core.Key) string {
+func (c Config) JobName(key fsm.Key) string {
 	if c.Listen == "" {
 		return ""
 	}
@@ -90,9 +90,10 @@ func Listen(source Source, c Config) (*Server, error) {
 		return nil, err
 	}
 	r := &responder{source: source, domain: c.domain(), hostname: nameServer()}
-	r.book = addressBook{resolver: cmp.Or[Resolver](c.Resolver, net.DefaultResolver), log: logging.OrDiscard(c.Log), hosts: map[string]hostEntry{}}
+	log := logging.OrDiscard(c.Log)
+	r.book = addressBook{resolver: cmp.Or[Resolver](c.Resolver, net.DefaultResolver), log: log, hosts: map[string]hostEntry{}}
 	if c.Listener != nil {
-		return &Server{responder: r, tcp: &listener{Listener: c.Listener}}, nil
+		return &Server{responder: r, tcp: &listener{Listener: c.Listener, log: log}}, nil
 	}
 	tcp, err := net.Listen("tcp", c.Listen)
 	if err != nil {
@@ -102,7 +103,7 @@ func Listen(source Source, c Config) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve DNS: %w", err), tcp.Close())
 	}
-	return &Server{responder: r, udp: udp, tcp: &listener{Listener: tcp}}, nil
+	return &Server{responder: r, udp: udp, tcp: &listener{Listener: tcp, log: log}}, nil
 }
 
 // nameServer returns the name of this host for SOA and NS records.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -48,7 +48,7 @@ func TestRecords(t *testing.T) {
 	}
 
 	// A task that is being stopped is no longer listed, but its own names remain.
-	f.apply(core.Event{Killed: &core.Killed{Job: "www/prod/web", Instances: []int{0, 1}}})
+	f.apply(fsm.Event{Killed: &fsm.Killed{Job: "www/prod/web", Instances: []int{0, 1}}})
 	f.check(web, dns.TypeA, "NOERROR", "SOA")
 	f.check("_http._tcp."+web, dns.TypeSRV, "NOERROR", srv(2))
 	f.check("task-1.0."+web, dns.TypeA, "NOERROR", "10.0.0.1")
@@ -63,10 +63,10 @@ func TestMembersFindEachOther(t *testing.T) {
 	// Instance 0 is starting, 1 is waiting for the host of its volume, and 2 has no volume yet.
 	for i := range 2 {
 		host := "host" + strconv.Itoa(i)
-		v := core.Volume{ID: host, Job: "www/prod/web", Instance: i, Name: "data", Size: 1 << 20, Host: host, Agent: host, IP: ipOf(i)}
-		f.apply(core.Event{VolumeSeen: &core.VolumeSeen{Job: v.Job, Volume: v}})
+		v := fsm.Volume{ID: host, Job: "www/prod/web", Instance: i, Name: "data", Size: 1 << 20, Host: host, Agent: host, IP: ipOf(i)}
+		f.apply(fsm.Event{VolumeSeen: &fsm.VolumeSeen{Job: v.Job, Volume: v}})
 	}
-	f.apply(core.Event{Assigned: &core.Assigned{Task: tasks[0].ID, Agent: "host0", Host: "host0", IP: ipOf(0), Ports: map[string]int{"http": 31000, "peer": 2380}, Volumes: []string{"host0"}}})
+	f.apply(fsm.Event{Assigned: &fsm.Assigned{Task: tasks[0].ID, Agent: "host0", Host: "host0", IP: ipOf(0), Ports: map[string]int{"http": 31000, "peer": 2380}, Volumes: []string{"host0"}}})
 
 	f.check("_peer._tcp."+web, dns.TypeSRV, "NOERROR", "SOA")
 	f.check("_peer._tcp.all."+web, dns.TypeSRV, "NOERROR", "0 1 2380 0."+web, "0 1 2380 1."+web)
@@ -129,7 +129,7 @@ func TestNamesThatAreNotLabels(t *testing.T) {
 		t.Errorf("Label(Shop.v2) = %s, want %s", hashed, want)
 	}
 	for i, name := range []string{"hello_world", "Shop.v2", "shop-v2", "shop.v2", hashed, strings.Repeat("x", 63), strings.Repeat("x", 64)} {
-		task := f.create(core.Key("www/Prod/"+name), 1)[0]
+		task := f.create(fsm.Key("www/Prod/"+name), 1)[0]
 		f.assign(task, "host"+strconv.Itoa(i), ipOf(i))
 		f.report(task, true)
 		f.check(Label(name)+"."+Label("Prod")+".www.dewar.internal.", dns.TypeA, "NOERROR", ipOf(i))
@@ -208,7 +208,7 @@ func TestDig(t *testing.T) {
 	needs.Time(t)
 	f := newFixture(t)
 	for _, instances := range []int{1, 50, 4000} {
-		f.run(core.Key(fmt.Sprintf("www/prod/web%d", instances)), instances)
+		f.run(fsm.Key(fmt.Sprintf("www/prod/web%d", instances)), instances)
 	}
 	for _, test := range []struct {
 		instances  int

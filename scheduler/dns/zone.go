@@ -7,7 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 )
 
 const (
@@ -26,7 +27,7 @@ type node struct {
 
 // target is an instance, or one of its tasks.
 type target struct {
-	core.Location
+	query.Location
 	isTask bool
 }
 
@@ -41,12 +42,12 @@ func (t *target) name() string {
 // zone resolves names against a state. It is safe for concurrent use.
 type zone struct {
 	mu    sync.Mutex
-	jobs  map[core.Key]bool   // the jobs that names was built from
-	names map[string]core.Key // by name below the domain; the parents of jobs have no key
+	jobs  map[fsm.Key]bool   // the jobs that names was built from
+	names map[string]fsm.Key // by name below the domain; the parents of jobs have no key
 }
 
 // lookup returns the node of a name. labels are lowercase and exclude the domain.
-func (z *zone) lookup(s *core.State, labels []string) node {
+func (z *zone) lookup(s *fsm.State, labels []string) node {
 	if len(labels) == 0 {
 		return node{exists: true}
 	}
@@ -76,7 +77,7 @@ func (z *zone) lookup(s *core.State, labels []string) node {
 }
 
 // job returns the job with the labels NAME, ENV and ROLE, or nil.
-func (z *zone) job(s *core.State, labels []string) *core.Job {
+func (z *zone) job(s *fsm.State, labels []string) *fsm.Job {
 	if slices.ContainsFunc(labels, isHashed) {
 		key, _ := z.find(s, labels)
 		return s.Jobs[key]
@@ -84,23 +85,23 @@ func (z *zone) job(s *core.State, labels []string) *core.Job {
 	if slices.ContainsFunc(labels, func(label string) bool { return Label(label) != label }) {
 		return nil
 	}
-	return s.Jobs[core.Key(labels[2]+"/"+labels[1]+"/"+labels[0])]
+	return s.Jobs[fsm.Key(labels[2]+"/"+labels[1]+"/"+labels[0])]
 }
 
 // find looks up a name that cannot be converted to a job key. It takes time linear in the number
 // of jobs, because the state does not report when they change.
-func (z *zone) find(s *core.State, labels []string) (key core.Key, exists bool) {
+func (z *zone) find(s *fsm.State, labels []string) (key fsm.Key, exists bool) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	if !maps.EqualFunc(z.jobs, s.Jobs, func(bool, *core.Job) bool { return true }) {
+	if !maps.EqualFunc(z.jobs, s.Jobs, func(bool, *fsm.Job) bool { return true }) {
 		z.index(s)
 	}
 	key, exists = z.names[strings.Join(labels, ".")]
 	return key, exists
 }
 
-func (z *zone) index(s *core.State) {
-	z.jobs, z.names = make(map[core.Key]bool, len(s.Jobs)), make(map[string]core.Key, len(s.Jobs))
+func (z *zone) index(s *fsm.State) {
+	z.jobs, z.names = make(map[fsm.Key]bool, len(s.Jobs)), make(map[string]fsm.Key, len(s.Jobs))
 	for key := range s.Jobs {
 		role, environment, name := key.Parts()
 		parent := Label(environment) + "." + Label(role)
@@ -113,11 +114,11 @@ func (z *zone) index(s *core.State) {
 
 // jobTargets returns the listed tasks of a job or, if all is set, each instance that has a location.
 // If no task is listed, it returns the unreachable ones, which clients may still reach.
-func jobTargets(s *core.State, job *core.Job, all bool) []target {
+func jobTargets(s *fsm.State, job *fsm.Job, all bool) []target {
 	targets := make([]target, 0, job.Size)
 	if all {
 		for i := range job.Size {
-			if location, found := locate(s, core.Slot{Job: job.Key, Instance: i}); found {
+			if location, found := locate(s, fsm.Slot{Job: job.Key, Instance: i}); found {
 				targets = append(targets, target{Location: location})
 			}
 		}
@@ -125,34 +126,34 @@ func jobTargets(s *core.State, job *core.Job, all bool) []target {
 	}
 	for t := range s.ActiveTasks(job.Key) {
 		if t.Listed() {
-			targets = append(targets, target{Location: s.LocateTask(t), isTask: true})
+			targets = append(targets, target{Location: query.LocateTask(s, t), isTask: true})
 		}
 	}
 	if len(targets) > 0 {
 		return targets
 	}
 	for i := range job.Size {
-		if t := s.UnreachableTask(core.Slot{Job: job.Key, Instance: i}); t != nil {
-			targets = append(targets, target{Location: s.LocateTask(t), isTask: true})
+		if t := s.UnreachableTask(fsm.Slot{Job: job.Key, Instance: i}); t != nil {
+			targets = append(targets, target{Location: query.LocateTask(s, t), isTask: true})
 		}
 	}
 	return targets
 }
 
 // locate returns the location of an instance or, until a replacement is placed, of its unreachable task.
-func locate(s *core.State, slot core.Slot) (_ core.Location, found bool) {
-	location, found := s.Locate(slot)
+func locate(s *fsm.State, slot fsm.Slot) (_ query.Location, found bool) {
+	location, found := query.Locate(s, slot)
 	if location.Task != nil {
 		return location, true
 	}
 	if t := s.UnreachableTask(slot); t != nil {
-		return s.LocateTask(t), true
+		return query.LocateTask(s, t), true
 	}
 	return location, found
 }
 
 // serviceNode returns the node with the prefix _tcp or _PORT._tcp.
-func serviceNode(s *core.State, job *core.Job, prefix []string, all bool) node {
+func serviceNode(s *fsm.State, job *fsm.Job, prefix []string, all bool) node {
 	for _, config := range job.Configs {
 		for _, port := range slices.Concat(config.Ports, config.Job.Task.FixedPortNames()) {
 			if len(prefix) == 1 {
@@ -168,13 +169,13 @@ func serviceNode(s *core.State, job *core.Job, prefix []string, all bool) node {
 }
 
 // instanceNode returns the node with the prefix N or task-T.N.
-func instanceNode(s *core.State, job *core.Job, prefix []string) node {
+func instanceNode(s *fsm.State, job *fsm.Job, prefix []string) node {
 	label := prefix[len(prefix)-1]
 	instance, err := strconv.Atoi(label)
 	if err != nil || instance < 0 || strconv.Itoa(instance) != label {
 		return node{}
 	}
-	slot := core.Slot{Job: job.Key, Instance: instance}
+	slot := fsm.Slot{Job: job.Key, Instance: instance}
 	if len(prefix) == 1 {
 		if location, found := locate(s, slot); found {
 			return node{exists: true, targets: []target{{Location: location}}}
@@ -183,10 +184,10 @@ func instanceNode(s *core.State, job *core.Job, prefix []string) node {
 	}
 	for _, t := range append(s.ActiveTasksOf(slot), s.UnreachableTask(slot)) {
 		if t != nil && t.Agent != "" && prefix[0] == taskLabel(t) {
-			return node{exists: true, targets: []target{{Location: s.LocateTask(t), isTask: true}}}
+			return node{exists: true, targets: []target{{Location: query.LocateTask(s, t), isTask: true}}}
 		}
 	}
 	return node{}
 }
 
-func taskLabel(t *core.Task) string { return taskPrefix + strconv.FormatUint(t.Number, 10) }
+func taskLabel(t *fsm.Task) string { return taskPrefix + strconv.FormatUint(t.Number, 10) }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
@@ -43,18 +43,18 @@ func (a *Agents) Lost(id, host string) {
 }
 
 // Reported records a status update that is not applied yet. t is its task, or nil if that is unknown.
-func (a *Agents) Reported(r *core.Reported, t *core.Task) {
+func (a *Agents) Reported(r *fsm.Reported, t *fsm.Task) {
 	if t == nil || t.Agent == "" {
 		return
 	}
 	switch r.Status {
-	case core.TaskPartitioned:
-		if t.Status.Active() && t.Status != core.TaskPartitioned {
+	case fsm.TaskPartitioned:
+		if t.Status.Active() && t.Status != fsm.TaskPartitioned {
 			a.Lost(t.Agent, t.Host)
 		} else if !a.lost[t.Agent] {
 			a.lost[t.Agent] = false
 		}
-	case core.TaskStarting, core.TaskRunning:
+	case fsm.TaskStarting, fsm.TaskRunning:
 		a.markReturned(t.Agent, t.Agent, t.Host)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
@@ -27,7 +27,7 @@ func TestAgentWhoseTasksWereGivenUpEarlier(t *testing.T) {
 	} {
 		var got []string
 		agents := NewAgents(logging.NewFunc(func(format string, args ...any) { got = append(got, fmt.Sprintf(format, args...)) }))
-		agents.Reported(&core.Reported{Status: core.TaskPartitioned}, &core.Task{Agent: "A1", Host: "host1", Status: core.TaskLost})
+		agents.Reported(&fsm.Reported{Status: fsm.TaskPartitioned}, &fsm.Task{Agent: "A1", Host: "host1", Status: fsm.TaskLost})
 		test.then(agents)
 		if !slices.Equal(got, test.want) {
 			t.Errorf("the agent %s: got %q, want %q", name, got, test.want)

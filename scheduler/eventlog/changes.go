@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/scheduler/wording"
@@ -22,36 +22,36 @@ func (f *follower) logChanges(e *store.AppliedEvent) {
 			cause = reword(wording.Reword(c.Message))
 		}
 		switch c.About {
-		case core.AboutUpdate:
+		case fsm.AboutUpdate:
 			f.logUpdate(c, e.Event.At, cause, isRequest)
-		case core.AboutMachine:
+		case fsm.AboutMachine:
 			emit(f.log, slog.LevelInfo, withDetail("host "+c.Host+": "+c.Status, cause),
 				slog.String("event", "host"), slog.String("host", c.Host), slog.String("status", c.Status), slog.String("cause", cause))
-		case core.AboutRun:
+		case fsm.AboutRun:
 			cause = cmp.Or(string(c.Result), cause)
 			emit(f.log, runLevel(c), withDetail(fmt.Sprintf("cron run %s: %s", c.Job, c.Status), cause), jobAttrs("cron", c, cause)...)
-		case core.AboutRestart:
+		case fsm.AboutRestart:
 			emit(f.log, restartLevel(c), withDetail(fmt.Sprintf("restart %s: %s", c.Job, c.Status), cause), jobAttrs("restart", c, cause)...)
 		}
 	}
 }
 
-func jobAttrs(event string, c core.Change, cause string) []slog.Attr {
+func jobAttrs(event string, c fsm.Change, cause string) []slog.Attr {
 	return []slog.Attr{slog.String("event", event), slog.String("job", string(c.Job)), slog.String("status", c.Status), slog.String("cause", cause)}
 }
 
 // logUpdate logs a new status of an update. If the update has stopped by itself, the cause ends with
 // its last failure, because a task that is too slow to start leaves no other record of that.
-func (f *follower) logUpdate(c core.Change, at time.Time, cause string, isRequest bool) {
+func (f *follower) logUpdate(c fsm.Change, at time.Time, cause string, isRequest bool) {
 	level := slog.LevelInfo
 	hasStopped := false
-	switch core.UpdateStatus(c.Status) {
-	case core.RollingBack, core.UpdateFailed:
+	switch fsm.UpdateStatus(c.Status) {
+	case fsm.RollingBack, fsm.UpdateFailed:
 		level = slog.LevelWarn
 		hasStopped = true
-	case core.RolledBack, core.ForwardWaits, core.BackWaits:
+	case fsm.RolledBack, fsm.ForwardWaits, fsm.BackWaits:
 		level = slog.LevelWarn
-	case core.ForwardPaused:
+	case fsm.ForwardPaused:
 		hasStopped = true
 	}
 	subject := "update " + string(c.Job)
@@ -70,11 +70,11 @@ func (f *follower) logUpdate(c core.Change, at time.Time, cause string, isReques
 // findUpdate returns the update and the step of a change, which has only the job. The state may be
 // ahead of the event, so that is the first such step since the event's time. The update is nil if the
 // job has been removed since.
-func (f *follower) findUpdate(c core.Change, at time.Time) (*core.Update, core.UpdateStep) {
-	var job *core.Job
-	f.store.View(func(s *core.State) { job = s.Jobs[c.Job] })
+func (f *follower) findUpdate(c fsm.Change, at time.Time) (*fsm.Update, fsm.UpdateStep) {
+	var job *fsm.Job
+	f.store.View(func(s *fsm.State) { job = s.Jobs[c.Job] })
 	if job == nil {
-		return nil, core.UpdateStep{}
+		return nil, fsm.UpdateStep{}
 	}
 	updates := job.RecentUpdates
 	if job.Update != nil {
@@ -87,11 +87,11 @@ func (f *follower) findUpdate(c core.Change, at time.Time) (*core.Update, core.U
 			}
 		}
 	}
-	return nil, core.UpdateStep{}
+	return nil, fsm.UpdateStep{}
 }
 
 // lastFailure returns the last failure of an instance up to a step, or nil.
-func lastFailure(u *core.Update, step core.UpdateStep) *core.Failure {
+func lastFailure(u *fsm.Update, step fsm.UpdateStep) *fsm.Failure {
 	for _, failure := range slices.Backward(u.Failures) {
 		if !failure.At.After(step.At) {
 			return &failure
@@ -101,8 +101,8 @@ func lastFailure(u *core.Update, step core.UpdateStep) *core.Failure {
 }
 
 // runLevel keeps the runs of a healthy cron job out of the default level.
-func runLevel(c core.Change) slog.Level {
-	if c.Status == core.RunSkipped || service.SeverityOf(c.Result) == service.SeverityFailing {
+func runLevel(c fsm.Change) slog.Level {
+	if c.Status == fsm.RunSkipped || service.SeverityOf(c.Result) == service.SeverityFailing {
 		return slog.LevelWarn
 	}
 	return slog.LevelDebug
@@ -110,11 +110,11 @@ func runLevel(c core.Change) slog.Level {
 
 // restartLevel keeps the steps of a restart_budget out of the default level. They recur with each
 // restart of a process, which handleHealth logs.
-func restartLevel(c core.Change) slog.Level {
+func restartLevel(c fsm.Change) slog.Level {
 	switch c.Status {
-	case core.RestartFailed:
+	case fsm.RestartFailed:
 		return slog.LevelWarn
-	case core.Rescheduling:
+	case fsm.Rescheduling:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug

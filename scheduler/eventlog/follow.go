@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -22,7 +22,7 @@ type follower struct {
 	cursor uint64                  // of the last event that it has handled
 	tasks  map[string]*trackedTask // the active tasks at that cursor, by ID
 
-	readyTasks      map[core.Key]int        // how many of those tasks are ready, by job
+	readyTasks      map[fsm.Key]int         // how many of those tasks are ready, by job
 	flapping        map[string]*trackedTask // those that are flapping, by ID
 	stableCheckedAt time.Time               // when endFlapping last checked them
 
@@ -83,11 +83,11 @@ func (f *follower) awaitEvents(ctx context.Context) ([]store.AppliedEvent, error
 // loadState continues from the current state.
 func (f *follower) loadState() {
 	var lastEventAt time.Time
-	f.cursor = f.store.View(func(s *core.State) {
+	f.cursor = f.store.View(func(s *fsm.State) {
 		f.tasks = trackTasks(s)
 		lastEventAt = s.Now
 	})
-	f.readyTasks = map[core.Key]int{}
+	f.readyTasks = map[fsm.Key]int{}
 	f.flapping = map[string]*trackedTask{}
 	for id, tracked := range f.tasks {
 		tracked.readiness = knownReadiness(tracked.task)

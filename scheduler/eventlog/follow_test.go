@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
@@ -31,9 +31,9 @@ func TestFloodOfEventsIsCounted(t *testing.T) {
 		<-resume
 		lines = append(lines, fmt.Sprintf(format, args...))
 	}))
-	events := make([]core.Event, 22_000) // more than the store retains
+	events := make([]fsm.Event, 22_000) // more than the store retains
 	for i := range events {
-		events[i] = core.Event{At: time.Now(), By: "alice", QuotaSet: &core.QuotaSet{Role: "www"}}
+		events[i] = fsm.Event{At: time.Now(), By: "alice", QuotaSet: &fsm.QuotaSet{Role: "www"}}
 	}
 	if _, err := st.Propose(t.Context(), events...); err != nil {
 		t.Error(err)

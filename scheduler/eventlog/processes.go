@@ -5,9 +5,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -28,7 +27,7 @@ type processFailures struct {
 
 // knownFailures returns the failures of a task that the follower has not tracked so far. A crash loop
 // counts as logged.
-func knownFailures(t *core.Task, now time.Time) processFailures {
+func knownFailures(t *fsm.Task, now time.Time) processFailures {
 	switch {
 	case t.Health == nil:
 		return processFailures{}
@@ -53,7 +52,7 @@ func (p *processFailures) update(now time.Time, h *health.Summary) bool {
 
 // handleHealth handles a report with a health summary. The event need not list its task. A failure
 // that stops the task is left to the record of its exit.
-func (f *follower) handleHealth(e *store.AppliedEvent, r *core.Reported) {
+func (f *follower) handleHealth(e *store.AppliedEvent, r *fsm.Reported) {
 	tracked := f.tasks[r.Task]
 	if tracked == nil || r.Health.Stopping || !r.Status.Active() {
 		return
@@ -92,6 +91,8 @@ func describeFailure(f health.Failure) string {
 	if f.Process == "" {
 		return "a process failed"
 	}
-	failure := v1.ProcessFailure{Process: f.Process, Exit: text.RedactURLs(f.Exit), Output: text.RedactURLs(f.Output)}
-	return failure.String()
+	for _, field := range []*string{&f.Exit, &f.Output, &f.StopReason} {
+		*field = text.RedactURLs(*field)
+	}
+	return f.DescribeWithOutput()
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
@@ -36,8 +36,8 @@ const (
 	// stableCheckInterval is how often flapping tasks are checked for being stable.
 	stableCheckInterval = time.Second
 
-	statusReady    core.Status = "READY"
-	statusFlapping core.Status = "FLAPPING"
+	statusReady    fsm.Status = "READY"
+	statusFlapping fsm.Status = "FLAPPING"
 )
 
 // readiness is how well a task serves. A change to a lower value is a loss.
@@ -51,10 +51,10 @@ const (
 )
 
 // readinessAfter returns the readiness of a task with these steps, which do not show whether it is degraded.
-func readinessAfter(steps []core.Step) readiness {
+func readinessAfter(steps []fsm.Step) readiness {
 	last := steps[len(steps)-1]
 	switch {
-	case last.Status != core.TaskRunning, service.IsStarting(steps):
+	case last.Status != fsm.TaskRunning, service.IsStarting(steps):
 		return notApplicable
 	case last.Unready:
 		return notReady
@@ -62,7 +62,7 @@ func readinessAfter(steps []core.Step) readiness {
 	return ready
 }
 
-func readinessOf(t *core.Task) readiness {
+func readinessOf(t *fsm.Task) readiness {
 	r := readinessAfter(t.Events)
 	if r == notReady && t.Listed() {
 		return degraded
@@ -81,7 +81,7 @@ type readinessHistory struct {
 }
 
 // knownReadiness returns the history of a task that the follower has not tracked so far.
-func knownReadiness(t *core.Task) (h readinessHistory) {
+func knownReadiness(t *fsm.Task) (h readinessHistory) {
 	for i := max(0, t.HistoryGap()); i < len(t.Events); i++ {
 		h.change(t.Events[i].At, readinessAfter(t.Events[:i+1]))
 	}
@@ -143,7 +143,7 @@ func (f *follower) handleReadiness(e *store.AppliedEvent, tracked *trackedTask) 
 	}
 }
 
-func (f *follower) addReadyTasks(job core.Key, delta int) {
+func (f *follower) addReadyTasks(job fsm.Key, delta int) {
 	f.readyTasks[job] += delta
 	if f.readyTasks[job] == 0 {
 		delete(f.readyTasks, job)
@@ -159,27 +159,27 @@ func (f *follower) endFlapping(now time.Time, isLeader bool) {
 	f.stableCheckedAt = now
 	for _, tracked := range f.flapping {
 		if tracked.readiness.isStable(now) {
-			f.endTaskFlapping(tracked, core.TaskRunning, isLeader)
+			f.endTaskFlapping(tracked, fsm.TaskRunning, isLeader)
 		}
 	}
 }
 
 // endTaskFlapping ends the flapping of one task, whose status is about to be next. The leader logs
 // the last change of its readiness.
-func (f *follower) endTaskFlapping(tracked *trackedTask, next core.Status, isLeader bool) {
+func (f *follower) endTaskFlapping(tracked *trackedTask, next fsm.Status, isLeader bool) {
 	note := tracked.readiness.describeFlapping(next)
 	tracked.readiness.forgetLosses()
 	delete(f.flapping, tracked.task.ID)
 	if isLeader {
-		f.logReadiness(tracked, core.Reported{}, note)
+		f.logReadiness(tracked, fsm.Reported{}, note)
 	}
 }
 
 // describeFlapping summarizes the changes that were not logged.
-func (h *readinessHistory) describeFlapping(next core.Status) string {
+func (h *readinessHistory) describeFlapping(next fsm.Status) string {
 	lastChange := h.since.Local().Format(time.DateTime)
 	note := "unchanged since " + lastChange
-	if next != core.TaskRunning {
+	if next != fsm.TaskRunning {
 		note = fmt.Sprintf("unchanged from %s until it became %s", lastChange, next)
 	}
 	if h.downtime > 0 {
@@ -190,7 +190,7 @@ func (h *readinessHistory) describeFlapping(next core.Status) string {
 
 // logReadiness logs the readiness of a task if it belongs to a service. report is what has changed it.
 // Both report and note may be zero.
-func (f *follower) logReadiness(tracked *trackedTask, report core.Reported, note string) {
+func (f *follower) logReadiness(tracked *trackedTask, report fsm.Reported, note string) {
 	t := tracked.task
 	if !f.isService(t) {
 		return
@@ -215,9 +215,9 @@ func (f *follower) logReadiness(tracked *trackedTask, report core.Reported, note
 
 // isService reports whether a task belongs to a service. The state may be ahead of the event, so it
 // returns false if the task's revision has been removed since.
-func (f *follower) isService(t *core.Task) bool {
-	var config *core.Config
-	f.store.View(func(s *core.State) {
+func (f *follower) isService(t *fsm.Task) bool {
+	var config *fsm.Config
+	f.store.View(func(s *fsm.State) {
 		if job := s.Jobs[t.Job]; job != nil {
 			config = job.Configs[t.Revision]
 		}
@@ -227,11 +227,11 @@ func (f *follower) isService(t *core.Task) bool {
 
 // readinessLevel warns only if a check or a process has failed. A healthy task can lose readiness too,
 // as between a migration and the worker that follows it.
-func readinessLevel(t *core.Task) slog.Level {
+func readinessLevel(t *fsm.Task) slog.Level {
 	switch {
 	case t.Ready():
 		return slog.LevelInfo
-	case t.Health == nil, t.ChecksFail, t.Health.HasCause(health.CauseLastFailure):
+	case t.Health == nil, t.ChecksFail, t.Health.Cause == health.CauseLastFailure:
 		return slog.LevelWarn
 	}
 	return slog.LevelInfo
@@ -239,7 +239,7 @@ func readinessLevel(t *core.Task) slog.Level {
 
 // unreadyCause returns why a task is not ready, or "". After a failed liveness check, the summary says
 // only that the process is being stopped, and the report has the result of the probe.
-func unreadyCause(t *core.Task, report core.Reported) string {
+func unreadyCause(t *fsm.Task, report fsm.Reported) string {
 	switch {
 	case t.Ready():
 		return ""

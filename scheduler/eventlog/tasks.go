@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -17,17 +17,17 @@ import (
 // trackedTask is what the follower remembers of an active task. An event has only the new state of
 // a task, and also lists tasks whose status has not changed.
 type trackedTask struct {
-	task *core.Task // as of the last event that listed it
+	task *fsm.Task // as of the last event that listed it
 
 	// replaces is the predecessor of a replacement that has not run yet, and otherwise nil.
-	replaces *core.Task
+	replaces *fsm.Task
 
 	processes processFailures
 	readiness readinessHistory
 }
 
 // trackTasks returns the active tasks of a state, by ID.
-func trackTasks(s *core.State) map[string]*trackedTask {
+func trackTasks(s *fsm.State) map[string]*trackedTask {
 	tasks := map[string]*trackedTask{}
 	for id, t := range s.Tasks {
 		if !t.Status.Active() {
@@ -44,19 +44,19 @@ func trackTasks(s *core.State) map[string]*trackedTask {
 
 // isReplacement reports whether t was created no later than its ancestor ended. Otherwise the instance
 // has been idle in between, as between two cron runs. ancestor may be nil.
-func isReplacement(t, ancestor *core.Task) bool {
+func isReplacement(t, ancestor *fsm.Task) bool {
 	return ancestor != nil && (ancestor.Status.Active() || !t.Events[0].At.After(ancestor.Since()))
 }
 
 // handleTasks tracks the tasks that an event has changed, and logs them if it is this node's.
 func (f *follower) handleTasks(e *store.AppliedEvent) {
-	ended := map[core.Slot]*core.Task{} // an event lists them before their replacements
+	ended := map[fsm.Slot]*fsm.Task{} // an event lists them before their replacements
 	for _, t := range e.Tasks {
 		tracked := f.track(t, ended[t.Slot()], e.Event.At)
 		if !t.Status.Active() {
 			ended[t.Slot()] = t
 		}
-		if t.Status != core.TaskRunning && tracked.readiness.isFlapping() {
+		if t.Status != fsm.TaskRunning && tracked.readiness.isFlapping() {
 			f.endTaskFlapping(tracked, t.Status, e.Own)
 		}
 		old := tracked.task
@@ -81,7 +81,7 @@ func (f *follower) handleTasks(e *store.AppliedEvent) {
 
 // track returns the entry of a task. That of a new task, or of a lost one that has returned, has no
 // task yet. ended is the task of the same instance that the event has ended, or nil.
-func (f *follower) track(t, ended *core.Task, now time.Time) *trackedTask {
+func (f *follower) track(t, ended *fsm.Task, now time.Time) *trackedTask {
 	if tracked := f.tasks[t.ID]; tracked != nil {
 		return tracked
 	}
@@ -100,20 +100,20 @@ func (f *follower) track(t, ended *core.Task, now time.Time) *trackedTask {
 // logTask logs the change of a task from old, which is nil if it was not active. Failures are
 // warnings. What tells how they were resolved is information, and so are kills. The life of a healthy
 // task is only for debugging, or cron and batch jobs would bury the rest.
-func (f *follower) logTask(e *store.AppliedEvent, old *core.Task, tracked *trackedTask) {
+func (f *follower) logTask(e *store.AppliedEvent, old *fsm.Task, tracked *trackedTask) {
 	t := tracked.task
 	switch {
 	case old != nil && old.Status == t.Status: // its health has changed
 		f.logStatus(e, slog.LevelDebug, t)
 	case service.SeverityOf(t.Status) == service.SeverityFailing:
 		f.logStatus(e, slog.LevelWarn, t)
-	case t.Status == core.TaskKilled:
+	case t.Status == fsm.TaskKilled:
 		f.logStatus(e, slog.LevelInfo, t)
 	case hasReturned(e, old, t):
 		f.emitTask(taskRecord{level: slog.LevelInfo, task: t, detail: "reachable again"})
-	case t.Status == core.TaskRunning && tracked.replaces != nil:
+	case t.Status == fsm.TaskRunning && tracked.replaces != nil:
 		f.logReplacement(t, tracked.replaces)
-	case t.Status == core.TaskFinished && hasReplacement(e, t): // a service has exited
+	case t.Status == fsm.TaskFinished && hasReplacement(e, t): // a service has exited
 		f.logStatus(e, slog.LevelInfo, t)
 	default:
 		f.logStatus(e, slog.LevelDebug, t)
@@ -121,25 +121,25 @@ func (f *follower) logTask(e *store.AppliedEvent, old *core.Task, tracked *track
 }
 
 // reportAbout returns the event's status update if that is about t, and otherwise the zero value.
-func reportAbout(e *store.AppliedEvent, t *core.Task) core.Reported {
+func reportAbout(e *store.AppliedEvent, t *fsm.Task) fsm.Reported {
 	if r := e.Event.Reported; r != nil && r.Task == t.ID {
 		return *r
 	}
-	return core.Reported{}
+	return fsm.Reported{}
 }
 
 // hasReturned reports whether an event is the first report of a task that was unreachable or lost.
-func hasReturned(e *store.AppliedEvent, old, t *core.Task) bool {
+func hasReturned(e *store.AppliedEvent, old, t *fsm.Task) bool {
 	isReported := reportAbout(e, t).Task != ""
-	return isReported && (old == nil || old.Status == core.TaskPartitioned)
+	return isReported && (old == nil || old.Status == fsm.TaskPartitioned)
 }
 
-func hasReplacement(e *store.AppliedEvent, t *core.Task) bool {
-	return slices.ContainsFunc(e.Tasks, func(other *core.Task) bool { return other.Ancestor == t.ID })
+func hasReplacement(e *store.AppliedEvent, t *fsm.Task) bool {
+	return slices.ContainsFunc(e.Tasks, func(other *fsm.Task) bool { return other.Ancestor == t.ID })
 }
 
 // logStatus logs the status of a task with its cause.
-func (f *follower) logStatus(e *store.AppliedEvent, level slog.Level, t *core.Task) {
+func (f *follower) logStatus(e *store.AppliedEvent, level slog.Level, t *fsm.Task) {
 	if !f.log.Enabled(context.Background(), level) {
 		return
 	}
@@ -151,20 +151,20 @@ func (f *follower) logStatus(e *store.AppliedEvent, level slog.Level, t *core.Ta
 	cause := f.lastCause
 	// Alone, Mesos' "health check timed out" and "unknown container" would seem to be about the task.
 	switch r := reportAbout(e, t); {
-	case r.Status == core.TaskPartitioned && step.Reason != "": // a step without a reason is the scheduler's own conclusion
+	case r.Status == fsm.TaskPartitioned && step.Reason != "": // a step without a reason is the scheduler's own conclusion
 		cause = withDetail("the Mesos master cannot reach the agent", cause)
-	case r.Status == core.TaskFailed && r.HostFault && r.HostShutdown:
+	case r.Status == fsm.TaskFailed && r.HostFault && r.HostShutdown:
 		cause = withDetail("the agent restarted and found the task gone, as after a reboot", cause)
 	}
 	detail := cause
-	if t.Status == core.TaskThrottled {
+	if t.Status == fsm.TaskThrottled {
 		detail += fmt.Sprintf("; retrying in %v", t.Until.Sub(t.Since()).Round(time.Second))
 	}
 	f.emitTask(taskRecord{level: level, task: t, detail: detail}, slog.String("cause", cause))
 }
 
 // logReplacement omits the status of the ancestor, so that a search for a status finds each task once.
-func (f *follower) logReplacement(t, ancestor *core.Task) {
+func (f *follower) logReplacement(t, ancestor *fsm.Task) {
 	detail := "replaces the task on " + ancestor.Host
 	if ancestor.Host == "" {
 		detail = "replaces a task that was never placed"
@@ -180,10 +180,10 @@ func (f *follower) logReplacement(t, ancestor *core.Task) {
 //	JOB/INSTANCE STATUS on HOST: DETAIL (revision N, task ID)
 type taskRecord struct {
 	level  slog.Level
-	task   *core.Task
-	event  string      // default: "task"
-	status core.Status // default: the task's status
-	detail string      // may be empty
+	task   *fsm.Task
+	event  string     // default: "task"
+	status fsm.Status // default: the task's status
+	detail string     // may be empty
 }
 
 func (f *follower) emitTask(r taskRecord, more ...slog.Attr) {

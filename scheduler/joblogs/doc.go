@@ -1,6 +1,6 @@
 // Package joblogs merges the logs of a job's tasks into one stream, ordered by time.
 //
-//	core.State ─▶ tasks ─▶ one source each ─▶ merge by time ─▶ v1.LogBatch
+//	fsm.State ─▶ tasks ─▶ one source each ─▶ merge by time ─▶ v1.LogBatch
 //	select.go              │  ▲               stream.go        lines and cursor changes
 //	                       ▼  │ reads.go
 //	               the observer of the task's host (taskdir.ReadChunk)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/keyed"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -21,6 +21,11 @@ const (
 
 	sharedBufferSize = 8 << 20
 	minChunkSize     = 1 << 10
+
+	// A stream needs memory for each of its tasks, however slowly its client reads. Once the streams
+	// of a job role have maxSources tasks, a further one may have only maxSmallStream.
+	maxSources     = 32_000
+	maxSmallStream = 20
 )
 
 // Observers reads the logs of tasks on agents. An error concerns the whole host.
@@ -42,13 +47,24 @@ func NewRelay(observers Observers) *Relay { return &Relay{observers: observers} 
 type roleRelay struct {
 	observers Observers
 	buffered  atomic.Int64 // bytes that sources have reserved
+	sources   atomic.Int64 // tasks that the open streams have started with
 	hostSlots keyed.Semaphore[string]
 }
 
-func (r *Relay) forJob(key core.Key) *roleRelay {
+func (r *Relay) forJob(key fsm.Key) *roleRelay {
 	role, _, _ := key.Parts()
 	relay, _ := r.roles.LoadOrStore(role, &roleRelay{observers: r.observers})
 	return relay.(*roleRelay)
+}
+
+// admit counts a stream with n sources, unless the role has too many.
+func (r *roleRelay) admit(n int64) bool {
+	before := r.sources.Add(n) - n
+	if before >= maxSources && n > maxSmallStream {
+		r.sources.Add(-n)
+		return false
+	}
+	return true
 }
 
 // reserve returns the size of the next chunk for one of n sources. The caller must release it.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -17,14 +17,17 @@ var (
 	ErrNoTasks = errors.New("no task has logs")
 	// ErrCursorAhead means that a cursor refers to tasks that this node does not know yet.
 	ErrCursorAhead = errors.New("the cursor is ahead of this scheduler node")
+	// ErrBusy means that the streams of the job's role already read too many tasks.
+	ErrBusy = errors.New("too many clients are reading the logs of this role's jobs; select fewer instances, or try again later")
 )
 
 // Open returns the stream for a valid query. view calls its argument with the current state. An
-// error other than ErrNoTasks and ErrCursorAhead means that the cursor is invalid.
-func (r *Relay) Open(view func(func(*core.State)), key core.Key, q v1.LogQuery) (*Stream, error) {
+// error other than ErrNoTasks, ErrCursorAhead and ErrBusy means that the cursor is invalid. The caller
+// must run the stream.
+func (r *Relay) Open(view func(func(*fsm.State)), key fsm.Key, q v1.LogQuery) (*Stream, error) {
 	s := newStream(r, view, key, q)
 	var err error
-	view(func(state *core.State) {
+	view(func(state *fsm.State) {
 		if len(q.Cursor) > 0 {
 			err = s.resume(state)
 		} else {
@@ -33,6 +36,10 @@ func (r *Relay) Open(view func(func(*core.State)), key core.Key, q v1.LogQuery) 
 	})
 	if err != nil {
 		return nil, err
+	}
+	s.admitted = int64(len(s.sources))
+	if !s.relay.admit(s.admitted) {
+		return nil, ErrBusy
 	}
 	return s, nil
 }
@@ -46,7 +53,7 @@ func (s *Stream) followsNewTasks() bool {
 
 // isEarlier reports whether a task has been replaced or removed, and is selected because it may have
 // run in the query's period.
-func (s *Stream) isEarlier(state *core.State, t *core.Task) bool {
+func (s *Stream) isEarlier(state *fsm.State, t *fsm.Task) bool {
 	const clockSkew = time.Minute // lines have the agent's time
 	q := &s.query
 	if !q.Earlier || q.Previous || q.Task != "" || t.Status.Active() {
@@ -55,16 +62,16 @@ func (s *Stream) isEarlier(state *core.State, t *core.Task) bool {
 	if inst := state.Instances[t.Slot()]; inst != nil && inst.Task == t.ID && t.Instance < state.Jobs[s.key].Size {
 		return false
 	}
-	return t.Status == core.TaskLost || t.Since().Add(clockSkew).After(q.Since) // a lost task may have kept running
+	return t.Status == fsm.TaskLost || t.Since().Add(clockSkew).After(q.Since) // a lost task may have kept running
 }
 
 // mayHaveLogs reports whether an agent has been asked to start a task.
-func mayHaveLogs(t *core.Task) bool { return t.Agent != "" }
+func mayHaveLogs(t *fsm.Task) bool { return t.Agent != "" }
 
 // selectTasks adds the tasks that a stream starts with.
-func (s *Stream) selectTasks(state *core.State) error {
+func (s *Stream) selectTasks(state *fsm.State) error {
 	s.after = state.TasksCreated
-	byInstance := map[int][]*core.Task{}
+	byInstance := map[int][]*fsm.Task{}
 	for _, t := range state.TasksOf(s.key) {
 		if s.isSelected(t.Instance) {
 			byInstance[t.Instance] = append(byInstance[t.Instance], t)
@@ -100,7 +107,7 @@ func (s *Stream) selectTasks(state *core.State) error {
 
 // currentAndPrevious returns the current one among the tasks of an instance, and the last one
 // before it that may have logs, if any.
-func currentAndPrevious(state *core.State, tasks []*core.Task) (current, previous *core.Task) {
+func currentAndPrevious(state *fsm.State, tasks []*fsm.Task) (current, previous *fsm.Task) {
 	for _, t := range tasks {
 		if current == nil || t.Number > current.Number {
 			current = t
@@ -118,7 +125,7 @@ func currentAndPrevious(state *core.State, tasks []*core.Task) (current, previou
 }
 
 // resume adds the tasks in the query's cursor.
-func (s *Stream) resume(state *core.State) error {
+func (s *Stream) resume(state *fsm.State) error {
 	if n := len(s.query.Cursor); n > maxCursorKeys {
 		return fmt.Errorf("invalid cursor: it has %d keys (limit %d)", n, maxCursorKeys)
 	}
@@ -150,11 +157,11 @@ func (s *Stream) resume(state *core.State) error {
 }
 
 func (s *Stream) warnExpired(id string) {
-	s.warn(v1.LogWarning{Task: id, Message: fmt.Sprintf("task %s has expired; the end of its logs may be missing", task.Quote(id))})
+	s.warn(v1.LogWarning{Task: id, Lost: true, Message: fmt.Sprintf("task %s has expired; the end of its logs may be missing", task.Quote(id))})
 }
 
 // refreshTasks updates the sources from the state and adds new tasks.
-func (s *Stream) refreshTasks(state *core.State) {
+func (s *Stream) refreshTasks(state *fsm.State) {
 	s.framework = state.Framework
 	if j := state.Jobs[s.key]; j != nil {
 		s.isOneOff = j.IsOneOff()
@@ -198,9 +205,9 @@ func (s *Stream) hasLiveSources() bool {
 // mayStartTasks reports whether the job may create selected tasks without a user's request. An
 // active task counts even if its logs are complete, because the event that terminates it can
 // create its replacement.
-func (s *Stream) mayStartTasks(state *core.State) bool {
+func (s *Stream) mayStartTasks(state *fsm.State) bool {
 	if j := state.Jobs[s.key]; j != nil && (j.Cron != nil || j.Update != nil || j.Rolling != nil) {
 		return true
 	}
-	return slices.ContainsFunc(state.TasksOf(s.key), func(t *core.Task) bool { return t.Status.Active() && s.isSelected(t.Instance) })
+	return slices.ContainsFunc(state.TasksOf(s.key), func(t *fsm.Task) bool { return t.Status.Active() && s.isSelected(t.Instance) })
 }

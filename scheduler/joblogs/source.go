@@ -6,14 +6,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 // source is the merged logs of one task.
 type source struct {
-	task *core.Task
+	task *fsm.Task
 	progress
 	stamp uint64 // see taskdir.Chunk
 	seek  bool   // the next read is to find the last lines
@@ -26,13 +27,15 @@ type source struct {
 	failing   bool // the last read failed, and that was reported
 	earlier   bool // see Stream.isEarlier
 	absent    bool // the last read found that the agent has not started the task
+
+	dropped map[task.RunID]bool // the runs of taskdir.Chunk.Dropped that were seen; nil before the first chunk
 }
 
 func (s *source) isIdle() bool { return s.chunk == nil && !s.requested }
 
 // isDormant reports whether the task was lost before it started. It may yet start if its agent
 // returns, but the stream does not wait for that.
-func (s *source) isDormant() bool { return s.absent && s.task.Status == core.TaskLost }
+func (s *source) isDormant() bool { return s.absent && s.task.Status == fsm.TaskLost }
 
 // pop removes the first line of the chunk and advances past it.
 func (s *source) pop() v1.LogLine {

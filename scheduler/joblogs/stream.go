@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 const (
@@ -27,11 +27,12 @@ type Stream struct {
 	Heartbeat time.Duration // maximum time between two batches; may be changed before Run
 
 	relay     *roleRelay
-	view      func(func(*core.State))
-	key       core.Key
+	view      func(func(*fsm.State))
+	key       fsm.Key
 	query     v1.LogQuery
 	instances map[int]bool // of query
 	opened    time.Time
+	admitted  int64 // its share of relay.sources
 
 	framework   string
 	isOneOff    bool
@@ -60,7 +61,7 @@ type Stream struct {
 	sentAt    time.Time
 }
 
-func newStream(r *Relay, view func(func(*core.State)), key core.Key, q v1.LogQuery) *Stream {
+func newStream(r *Relay, view func(func(*fsm.State)), key fsm.Key, q v1.LogQuery) *Stream {
 	s := &Stream{
 		Heartbeat: heartbeatInterval,
 		relay:     r.forJob(key), view: view, key: key, query: q, instances: map[int]bool{}, opened: time.Now(),
@@ -72,7 +73,7 @@ func newStream(r *Relay, view func(func(*core.State)), key core.Key, q v1.LogQue
 	return s
 }
 
-func (s *Stream) addSource(t *core.Task, p progress) *source {
+func (s *Stream) addSource(t *fsm.Task, p progress) *source {
 	src := &source{task: t, progress: p}
 	s.sources[t.ID] = src
 	s.changed[t.ID] = true
@@ -118,6 +119,7 @@ func (s *Stream) close(cancel context.CancelFunc) {
 	for _, src := range s.sources {
 		s.releaseChunk(src)
 	}
+	s.relay.sources.Add(-s.admitted)
 }
 
 // startRound looks for new tasks, and requests the next lines of every idle source.

@@ -12,13 +12,14 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
 	"github.com/dewarhq/dewar/internal/mesosapi"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 )
 
 // command is a message for the goroutine that sends calls. Exactly one field is set.
 type command struct {
 	call        *scheduler.Call
-	launch      *core.Launch
+	launch      *leader.Launch
 	offered     []mesos.Offer // offers to keep until they are used
 	removeOffer string        // ID of an offer to delete
 }
@@ -114,7 +115,7 @@ func (c *caller) sendCall(ctx context.Context, call *scheduler.Call, framework s
 
 // launch accepts offers. Tasks that cannot be built from them are reported as lost. If
 // the master rejects the call as invalid, all tasks are.
-func (c *caller) launch(sessionCtx, ctx context.Context, l *core.Launch, framework string) error {
+func (c *caller) launch(sessionCtx, ctx context.Context, l *leader.Launch, framework string) error {
 	call := &scheduler.Call_Accept{Filters: refuseFilter(0)}
 	var offered []mesos.Resource
 	role := ""
@@ -159,8 +160,8 @@ var errOfferRescinded = errors.New("the master rescinded the offer")
 
 // reportLost reports a task as lost. If the offer was rescinded, it uses the reason that the
 // master would.
-func (c *caller) reportLost(sessionCtx context.Context, t core.Launched, err error, rescinded bool) {
-	r := core.Reported{Task: t.Task.ID, Agent: t.Task.Agent, Status: core.TaskLost, Message: fmt.Sprintf("launch failed: %v", err)}
+func (c *caller) reportLost(sessionCtx context.Context, t leader.Launched, err error, rescinded bool) {
+	r := fsm.Reported{Task: t.Task.ID, Agent: t.Task.Agent, Status: fsm.TaskLost, Message: fmt.Sprintf("launch failed: %v", err)}
 	if rescinded {
 		r.HostFault, r.Reason = true, mesos.REASON_INVALID_OFFERS.String()
 	}

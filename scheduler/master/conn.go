@@ -11,7 +11,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
@@ -23,7 +24,7 @@ type Event struct {
 	Offers     []place.Offer
 	Rescinded  string // ID of an offer
 	Reported   *Report
-	Announced  []core.Maintenance
+	Announced  []leader.Maintenance
 	Withdrawn  string // ID of an inverse offer that is rescinded
 	AgentLost  string // ID of an agent; the status of its tasks is reported separately
 	Ended      *Ended // the last event of a session
@@ -35,10 +36,10 @@ type Subscribed struct {
 	Master      string // host:port
 }
 
-// Report is a task status update. Its Status is empty if core has no equivalent of the Mesos
+// Report is a task status update. Its Status is empty if package fsm has no equivalent of the Mesos
 // state.
 type Report struct {
-	core.Reported
+	fsm.Reported
 	Sent time.Time // on the clock of the sender
 	uuid []byte    // nil if the update needs no acknowledgment
 }
@@ -57,7 +58,7 @@ type Ended struct {
 }
 
 // Conn is a connection to the master. It is owned by one goroutine, which receives its events
-// and calls its methods. No method blocks, except Probe and Close. Without a
+// and calls its methods. No method blocks, except Probe, ReadInventory and Close. Without a
 // session, calls are dropped.
 type Conn struct {
 	config   Config
@@ -132,7 +133,7 @@ func (c *Conn) enqueue(cmd command) {
 func (c *Conn) call(call *scheduler.Call) { c.enqueue(command{call: call}) }
 
 // Accept launches tasks. Those that cannot be launched are reported as lost.
-func (c *Conn) Accept(l core.Launch) { c.enqueue(command{launch: &l}) }
+func (c *Conn) Accept(l leader.Launch) { c.enqueue(command{launch: &l}) }
 
 // Decline returns offers to the master. It does not offer the same resources again for
 // the filter time, unless the agent has more by then, or after Revive.
@@ -151,7 +152,7 @@ func refuseFilter(d time.Duration) *mesos.Filters {
 }
 
 // Message sends data to the executor of a task. It may be lost or arrive late.
-func (c *Conn) Message(t *core.Task, data []byte) {
+func (c *Conn) Message(t *fsm.Task, data []byte) {
 	c.call(&scheduler.Call{Type: scheduler.Call_MESSAGE, Message: &scheduler.Call_Message{
 		AgentID: mesos.AgentID{Value: t.Agent}, ExecutorID: mesos.ExecutorID{Value: t.ExecutorID()}, Data: data,
 	}})
@@ -179,7 +180,7 @@ const maxReconcileBatch = 1000 // tasks in one call
 // Reconcile asks the master to report the status of the given tasks; no tasks means all
 // that it knows. After a restart the master reports nothing of tasks whose agents have
 // not registered again.
-func (c *Conn) Reconcile(tasks []*core.Task) {
+func (c *Conn) Reconcile(tasks []*fsm.Task) {
 	for {
 		batch := tasks[:min(len(tasks), maxReconcileBatch)]
 		tasks = tasks[len(batch):]

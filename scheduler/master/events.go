@@ -13,8 +13,8 @@ import (
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -68,9 +68,7 @@ func convertOffer(o *mesos.Offer, framework string) place.Offer {
 		Resources: p.total(), Static: static.total(), Reservations: offered.reservations(),
 		OtherDisks: p.otherDisks(), ForeignVolumes: offered.foreign,
 	}
-	for _, r := range p.ports() {
-		out.Ports = append(out.Ports, place.Range{First: int(r.Begin), Last: int(r.End)})
-	}
+	out.Ports = p.portRanges()
 	if u := o.Unavailability; u != nil {
 		begin := time.Unix(0, u.Start.Nanoseconds)
 		if length := maintenanceLength(u); length == 0 || time.Now().Before(begin.Add(length)) {
@@ -116,22 +114,22 @@ func convertAttributes(attrs []mesos.Attribute) map[string][]string {
 	return out
 }
 
-// statuses maps Mesos states to core statuses, as listed at core.Reported.
-var statuses = map[mesos.TaskState]core.Reported{
-	mesos.TASK_STAGING:          {Status: core.TaskAssigned},
-	mesos.TASK_STARTING:         {Status: core.TaskStarting},
-	mesos.TASK_RUNNING:          {Status: core.TaskRunning},
-	mesos.TASK_KILLING:          {Status: core.TaskStarting, Killing: true}, // the task is still alive
-	mesos.TASK_FINISHED:         {Status: core.TaskFinished},
-	mesos.TASK_FAILED:           {Status: core.TaskFailed},
-	mesos.TASK_KILLED:           {Status: core.TaskKilled},
-	mesos.TASK_ERROR:            {Status: core.TaskLost},
-	mesos.TASK_LOST:             {Status: core.TaskLost, HostFault: true},
-	mesos.TASK_DROPPED:          {Status: core.TaskLost, HostFault: true},
-	mesos.TASK_GONE:             {Status: core.TaskLost, HostFault: true},
-	mesos.TASK_GONE_BY_OPERATOR: {Status: core.TaskLost, HostFault: true},
-	mesos.TASK_UNREACHABLE:      {Status: core.TaskPartitioned},
-	mesos.TASK_UNKNOWN:          {Status: core.TaskPartitioned}, // perhaps UNREACHABLE for weeks
+// statuses maps Mesos states to task statuses, as listed at fsm.Reported.
+var statuses = map[mesos.TaskState]fsm.Reported{
+	mesos.TASK_STAGING:          {Status: fsm.TaskAssigned},
+	mesos.TASK_STARTING:         {Status: fsm.TaskStarting},
+	mesos.TASK_RUNNING:          {Status: fsm.TaskRunning},
+	mesos.TASK_KILLING:          {Status: fsm.TaskStarting, Killing: true}, // the task is still alive
+	mesos.TASK_FINISHED:         {Status: fsm.TaskFinished},
+	mesos.TASK_FAILED:           {Status: fsm.TaskFailed},
+	mesos.TASK_KILLED:           {Status: fsm.TaskKilled},
+	mesos.TASK_ERROR:            {Status: fsm.TaskLost},
+	mesos.TASK_LOST:             {Status: fsm.TaskLost, HostFault: true},
+	mesos.TASK_DROPPED:          {Status: fsm.TaskLost, HostFault: true},
+	mesos.TASK_GONE:             {Status: fsm.TaskLost, HostFault: true},
+	mesos.TASK_GONE_BY_OPERATOR: {Status: fsm.TaskLost, HostFault: true},
+	mesos.TASK_UNREACHABLE:      {Status: fsm.TaskPartitioned},
+	mesos.TASK_UNKNOWN:          {Status: fsm.TaskPartitioned}, // perhaps UNREACHABLE for weeks
 }
 
 // hostFaultReasons are the failure reasons that are not the task's fault: its executor was
@@ -196,7 +194,7 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 	r.Task, r.Agent, r.Message = s.TaskID.Value, s.GetAgentID().GetValue(), s.GetMessage()
 	if s.Reason != nil {
 		r.Reason = s.Reason.String()
-		r.HostFault = r.HostFault || r.Status == core.TaskFailed && hostFaultReasons[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
+		r.HostFault = r.HostFault || r.Status == fsm.TaskFailed && hostFaultReasons[*s.Reason] && s.GetSource() != mesos.SOURCE_EXECUTOR
 	}
 	for _, limited := range s.GetLimitation().GetResources() { // the disk/du isolator names only the sizes
 		if name, ok := strings.CutPrefix(limited.GetDisk().GetVolume().GetContainerPath(), task.Storage{}.ContainerPath()); ok {
@@ -215,8 +213,14 @@ func convertStatus(s *mesos.TaskStatus) *Report {
 		}
 		if l.Key == health.VanishedLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			for id, problem := range health.DecodeVolumes(l.GetValue()) {
-				r.Vanished = &core.VolumeVanished{Volume: id, Problem: problem}
+				r.Vanished = &fsm.VolumeVanished{Volume: id, Problem: problem}
 			}
+		}
+		if l.Key == health.ForcedStopsLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
+			r.ForcedStops = health.DecodeForcedStops(l.GetValue())
+		}
+		if l.Key == health.UnsupportedFormatLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
+			r.UnsupportedFormat = true
 		}
 		if l.Key == health.ShutdownLabel && s.GetSource() == mesos.SOURCE_EXECUTOR {
 			r.HostShutdown = true

@@ -10,8 +10,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dewarhq/dewar/internal/logging"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/local/minimesos"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/idleexecutor"
@@ -115,7 +116,7 @@ func (f *fixture) waitForEvent(what string, match func(master.Event) bool) maste
 	}
 }
 
-func (f *fixture) waitForStatus(id string, status core.Status) *master.Report {
+func (f *fixture) waitForStatus(id string, status fsm.Status) *master.Report {
 	f.Helper()
 	return f.waitForEvent(id+" "+string(status), func(n master.Event) bool {
 		return n.Reported != nil && n.Reported.Task == id && n.Reported.Status == status
@@ -128,7 +129,7 @@ func (f *fixture) waitForReconciled(id string) {
 	f.Helper()
 	f.waitForEvent("the reconciliation of "+id, func(n master.Event) bool {
 		r := n.Reported
-		return r != nil && r.Task == id && r.Status == core.TaskRunning && r.Reason == "REASON_RECONCILIATION"
+		return r != nil && r.Task == id && r.Status == fsm.TaskRunning && r.Reason == "REASON_RECONCILIATION"
 	})
 }
 
@@ -137,11 +138,11 @@ func (f *fixture) waitForReconciled(id string) {
 func (f *fixture) reconcileUntilRunning(id, agent string) {
 	f.Helper()
 	wait.Until(f, id+" to be reported as running", func() bool {
-		f.Reconcile([]*core.Task{{ID: id, Agent: agent}, {ID: "last", Agent: "unknown"}})
+		f.Reconcile([]*fsm.Task{{ID: id, Agent: agent}, {ID: "last", Agent: "unknown"}})
 		running := false
 		f.waitForEvent("the end of the reconciliation", func(n master.Event) bool {
 			r := n.Reported
-			running = running || r != nil && r.Task == id && r.Status == core.TaskRunning
+			running = running || r != nil && r.Task == id && r.Status == fsm.TaskRunning
 			return r != nil && r.Task == "last"
 		})
 		return running
@@ -151,8 +152,8 @@ func (f *fixture) reconcileUntilRunning(id, agent string) {
 // waitForCalls waits until the master has processed all earlier calls. It skips other events.
 func (f *fixture) waitForCalls() {
 	f.Helper()
-	f.Reconcile([]*core.Task{{ID: "unknown"}})
-	f.waitForStatus("unknown", core.TaskPartitioned)
+	f.Reconcile([]*fsm.Task{{ID: "unknown"}})
+	f.waitForStatus("unknown", fsm.TaskPartitioned)
 }
 
 func (f *fixture) waitForEnded() *master.Ended {
@@ -164,7 +165,7 @@ func (f *fixture) waitForEnded() *master.Ended {
 
 // launch launches one task with the next offer, and returns the ids of the task and of
 // the agent.
-func (f *fixture) launch(changes ...func(*core.Launch)) (id, agent string) {
+func (f *fixture) launch(changes ...func(*leader.Launch)) (id, agent string) {
 	f.Helper()
 	offer := f.waitForEvent("an offer", func(n master.Event) bool { return len(n.Offers) > 0 }).Offers[0]
 	f.tasks++
@@ -176,9 +177,9 @@ func (f *fixture) launch(changes ...func(*core.Launch)) (id, agent string) {
 	job.Task.Name = "web"
 	job.Task.Processes = []task.Process{process}
 	job.Task.Resources = &task.Resources{CPU: 0.1, RAM: 64 << 20, Disk: 1 << 20}
-	l := core.Launch{Agent: offer.Agent.ID, Offers: []string{offer.ID}, Tasks: []core.Launched{{
-		Task:   &core.Task{ID: id, Job: "www/prod/web", Agent: offer.Agent.ID, Ports: map[string]int{"http": offer.Ports[0].First}},
-		Config: &core.Config{Job: job},
+	l := leader.Launch{Agent: offer.Agent.ID, Offers: []string{offer.ID}, Tasks: []leader.Launched{{
+		Task:   &fsm.Task{ID: id, Job: "www/prod/web", Agent: offer.Agent.ID, Ports: map[string]int{"http": offer.Ports[0].First}},
+		Config: &fsm.Config{Job: job},
 	}}}
 	for _, change := range changes {
 		change(&l)

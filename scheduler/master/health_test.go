@@ -7,7 +7,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 func TestReportedHealth(t *testing.T) {
@@ -16,14 +16,14 @@ func TestReportedHealth(t *testing.T) {
 		state  mesos.TaskState
 		source mesos.TaskStatus_Source
 		label  string
-		want   core.Reported
+		want   fsm.Reported
 	}{
-		"summary":        {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, summary.Encode(), core.Reported{Status: core.TaskRunning, Health: &summary}},
-		"older executor": {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, "", core.Reported{Status: core.TaskRunning, NoHealth: true}},
-		"invalid label":  {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, `{"failures":-1}`, core.Reported{Status: core.TaskRunning, NoHealth: true}},
-		"exit":           {mesos.TASK_FAILED, mesos.SOURCE_EXECUTOR, "", core.Reported{Status: core.TaskFailed}},
-		"reconciliation": {mesos.TASK_RUNNING, mesos.SOURCE_MASTER, "", core.Reported{Status: core.TaskRunning}},
-		"killing":        {mesos.TASK_KILLING, mesos.SOURCE_MASTER, "", core.Reported{Status: core.TaskStarting, Killing: true}},
+		"summary":        {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, summary.Encode(), fsm.Reported{Status: fsm.TaskRunning, Health: &summary}},
+		"older executor": {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, "", fsm.Reported{Status: fsm.TaskRunning, NoHealth: true}},
+		"invalid label":  {mesos.TASK_RUNNING, mesos.SOURCE_EXECUTOR, `{"failures":-1}`, fsm.Reported{Status: fsm.TaskRunning, NoHealth: true}},
+		"exit":           {mesos.TASK_FAILED, mesos.SOURCE_EXECUTOR, "", fsm.Reported{Status: fsm.TaskFailed}},
+		"reconciliation": {mesos.TASK_RUNNING, mesos.SOURCE_MASTER, "", fsm.Reported{Status: fsm.TaskRunning}},
+		"killing":        {mesos.TASK_KILLING, mesos.SOURCE_MASTER, "", fsm.Reported{Status: fsm.TaskStarting, Killing: true}},
 	} {
 		status := &mesos.TaskStatus{State: &test.state, Source: &test.source}
 		if test.label != "" {

@@ -9,17 +9,18 @@ import (
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 )
 
 // Kill kills a task, which need not be in s. The calls may be lost, so repeat them until a
 // terminal status is reported.
-func (c *Conn) Kill(k core.Kill, s *core.State) {
+func (c *Conn) Kill(k leader.Kill, s *fsm.State) {
 	if t := s.Tasks[k.Task]; t != nil && t.Agent != "" {
 		c.Message(t, stopRequest(k, s.Config(t)).Encode())
 	}
 	kill := &scheduler.Call_Kill{TaskID: mesos.TaskID{Value: k.Task}, AgentID: agentID(k.Agent)}
-	if k.Urgency == core.StopNow { // executors of every version obey this
+	if k.Urgency == leader.StopNow { // executors of every version obey this
 		kill.KillPolicy = &mesos.KillPolicy{GracePeriod: &mesos.DurationInfo{}}
 	}
 	c.call(&scheduler.Call{Type: scheduler.Call_KILL, Kill: kill})
@@ -27,13 +28,13 @@ func (c *Conn) Kill(k core.Kill, s *core.State) {
 
 // stopRequest returns the message that tells a task's executor why and how fast to stop. config
 // is nil if the task's revision is no longer stored.
-func stopRequest(k core.Kill, config *core.Config) health.StopRequest {
-	r := health.StopRequest{Task: k.Task, Reason: k.Reason, SkipDelay: k.Urgency != core.StopGracefully}
+func stopRequest(k leader.Kill, config *fsm.Config) health.StopRequest {
+	r := health.StopRequest{Task: k.Task, Reason: k.Reason, SkipDelay: k.Urgency != leader.StopGracefully}
 	switch {
-	case k.Urgency == core.StopNow:
+	case k.Urgency == leader.StopNow:
 		r.Grace = health.GraceNone
 	case config == nil || len(config.Job.Task.Storage) > 0: // cutting the stop short could damage data
-	case k.Urgency == core.StopPromptly || writtenForThermos(config):
+	case k.Urgency == leader.StopPromptly || writtenForThermos(config):
 		r.Grace = health.GraceStopTimeout
 	}
 	return r
@@ -41,7 +42,7 @@ func stopRequest(k core.Kill, config *core.Config) health.StopRequest {
 
 // writtenForThermos reports whether an Aurora client submitted the job in Aurora's own format.
 // Thermos limits a kill to its stop timeout, whatever the job's finalization_wait is.
-func writtenForThermos(c *core.Config) bool {
+func writtenForThermos(c *fsm.Config) bool {
 	var sent wire.TaskConfig
 	if c.Origin == nil || codec.Unmarshal(c.Origin.Sent, &sent) != nil {
 		return false

@@ -9,7 +9,8 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // taskLabels returns the labels of a task: its job's tier and metadata.
-func taskLabels(c *core.Config) *mesos.Labels {
+func taskLabels(c *fsm.Config) *mesos.Labels {
 	labels := []mesos.Label{{Key: tierLabel, Value: new(cmp.Or(string(c.Job.Tier), "preemptible"))}}
 	for _, m := range metadata(c) {
 		labels = append(labels, mesos.Label{Key: metadataLabelPrefix + m.Key, Value: &m.Value})
@@ -31,7 +32,7 @@ func taskLabels(c *core.Config) *mesos.Labels {
 
 // metadata returns a job's metadata. That of an Aurora client may repeat keys, and is kept only as
 // it was sent.
-func metadata(c *core.Config) []wire.Metadata {
+func metadata(c *fsm.Config) []wire.Metadata {
 	var sent wire.TaskConfig
 	if c.Origin != nil && codec.Unmarshal(c.Origin.Sent, &sent) == nil {
 		return sent.Metadata
@@ -45,7 +46,7 @@ func metadata(c *core.Config) []wire.Metadata {
 }
 
 // discoveryInfo describes a task for service discovery systems such as Mesos-DNS.
-func discoveryInfo(l core.Launched) *mesos.DiscoveryInfo {
+func discoveryInfo(l leader.Launched) *mesos.DiscoveryInfo {
 	role, environment, name := l.Task.Job.Parts()
 	info := &mesos.DiscoveryInfo{
 		Visibility: mesos.CLUSTER, Name: new(name + "." + environment + "." + role),

@@ -6,19 +6,19 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 )
 
 // convertInverseOffers converts inverse offers, with which the master asks frameworks to drain
 // agents before maintenance. Those without an agent concern reserved resources and are ignored,
 // because Dewar reserves none.
-func convertInverseOffers(offers []mesos.InverseOffer) []core.Maintenance {
-	var out []core.Maintenance
+func convertInverseOffers(offers []mesos.InverseOffer) []leader.Maintenance {
+	var out []leader.Maintenance
 	for _, o := range offers {
 		if o.AgentID == nil {
 			continue
 		}
-		out = append(out, core.Maintenance{
+		out = append(out, leader.Maintenance{
 			Offer: o.OfferID.Value, Agent: o.AgentID.Value,
 			Begin: time.Unix(0, o.Unavailability.Start.Nanoseconds), Length: maintenanceLength(&o.Unavailability),
 		})
@@ -35,8 +35,8 @@ func maintenanceLength(u *mesos.Unavailability) time.Duration {
 }
 
 // AcceptInverseOffer tells the master that the scheduler will drain an agent before its maintenance. The
-// master then repeats the inverse offer; see core.Leader.InverseOffer.
-func (c *Conn) AcceptInverseOffer(m core.Maintenance) {
+// master then repeats the inverse offer; see leader.Leader.InverseOffer.
+func (c *Conn) AcceptInverseOffer(m leader.Maintenance) {
 	c.call(&scheduler.Call{Type: scheduler.Call_ACCEPT_INVERSE_OFFERS, AcceptInverseOffers: &scheduler.Call_AcceptInverseOffers{
 		InverseOfferIDs: []mesos.OfferID{{Value: m.Offer}}, Filters: refuseFilter(0),
 	}})

@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/local/minimesos/faults"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/test/cluster"
 )
@@ -39,18 +40,18 @@ func (f *virtualFixture) waitForRunning(want ...string) {
 func TestTaskLifecycle(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		id, agent := f.launch()
-		f.waitForStatus(id, core.TaskStarting)
-		if r := f.waitForStatus(id, core.TaskRunning); r.Agent != agent {
+		f.waitForStatus(id, fsm.TaskStarting)
+		if r := f.waitForStatus(id, fsm.TaskRunning); r.Agent != agent {
 			t.Errorf("the task runs on %q, want %q", r.Agent, agent)
 		}
 		f.waitForRunning(id)
-		f.Reconcile([]*core.Task{{ID: id, Agent: agent}, {ID: "stranger"}})
+		f.Reconcile([]*fsm.Task{{ID: id, Agent: agent}, {ID: "stranger"}})
 		f.waitForReconciled(id)
-		f.waitForStatus("stranger", core.TaskPartitioned)
+		f.waitForStatus("stranger", fsm.TaskPartitioned)
 		f.Reconcile(nil)
 		f.waitForReconciled(id)
-		f.Kill(core.Kill{Task: id, Agent: agent}, new(core.State))
-		f.waitForStatus(id, core.TaskKilled)
+		f.Kill(leader.Kill{Task: id, Agent: agent}, new(fsm.State))
+		f.waitForStatus(id, fsm.TaskKilled)
 		f.waitForRunning()
 	})
 }
@@ -59,18 +60,18 @@ func TestTaskLifecycle(t *testing.T) {
 func TestNotLaunched(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		for name, c := range map[string]struct {
-			change func(*core.Launch)
+			change func(*leader.Launch)
 			why    string
 			reason string
 		}{
 			// Decline it until Revive, because waitForStatus would skip an offer that comes before
 			// the report.
-			"an old offer": {func(l *core.Launch) { f.Decline(l.Offers, time.Hour) }, "launch failed: the master rescinded the offer", "REASON_INVALID_OFFERS"},
-			"too much":     {func(l *core.Launch) { l.Tasks[0].Config.Job.Task.Resources.CPU = 1000 }, "not enough cpus: 1000 needed", ""},
-			"a port":       {func(l *core.Launch) { l.Tasks[0].Task.Ports["http"] = 1 }, "port 1 was not offered", ""},
+			"an old offer": {func(l *leader.Launch) { f.Decline(l.Offers, time.Hour) }, "launch failed: the master rescinded the offer", "REASON_INVALID_OFFERS"},
+			"too much":     {func(l *leader.Launch) { l.Tasks[0].Config.Job.Task.Resources.CPU = 1000 }, "not enough cpus: 1000 needed", ""},
+			"a port":       {func(l *leader.Launch) { l.Tasks[0].Task.Ports["http"] = 1 }, "port 1 was not offered", ""},
 		} {
 			id, _ := f.launch(c.change)
-			if r := f.waitForStatus(id, core.TaskLost); !strings.Contains(r.Message, c.why) || r.Reason != c.reason || r.HostFault != (c.reason != "") {
+			if r := f.waitForStatus(id, fsm.TaskLost); !strings.Contains(r.Message, c.why) || r.Reason != c.reason || r.HostFault != (c.reason != "") {
 				t.Errorf("%s: got %+v, want a message with %q", name, r, c.why)
 			}
 			if name == "an old offer" {
@@ -78,7 +79,7 @@ func TestNotLaunched(t *testing.T) {
 			}
 		}
 		id, _ := f.launch() // the remaining resources were offered again
-		f.waitForStatus(id, core.TaskRunning)
+		f.waitForStatus(id, fsm.TaskRunning)
 	})
 }
 
@@ -101,8 +102,8 @@ func TestLeaveIsNotError(t *testing.T) {
 func TestSessionEnds(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		id, agent := f.launch()
-		f.waitForStatus(id, core.TaskRunning)
-		kill := func() { f.Kill(core.Kill{Task: id, Agent: agent}, new(core.State)) }
+		f.waitForStatus(id, fsm.TaskRunning)
+		kill := func() { f.Kill(leader.Kill{Task: id, Agent: agent}, new(fsm.State)) }
 		for _, c := range []struct {
 			name string
 			does func() (heal func())
@@ -141,7 +142,7 @@ func TestSessionEnds(t *testing.T) {
 func TestSilentStreamEndsSession(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		id, agent := f.launch()
-		f.waitForStatus(id, core.TaskRunning)
+		f.waitForStatus(id, fsm.TaskRunning)
 		heal := f.cluster.Mesos.Events.Add(faults.Rule{Fault: faults.Hold})
 		if e := f.waitForEnded(); e.FailedOver || e.Removed || !strings.Contains(e.Err.Error(), "timeout") {
 			t.Errorf("got %+v, want a timeout", e)
@@ -158,12 +159,12 @@ func TestUnacknowledged(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		id, _ := f.launch()
 		heal := f.cluster.Mesos.Calls.Add(faults.Rule{Message: "ACKNOWLEDGE", Fault: faults.Drop})
-		f.waitForStatus(id, core.TaskStarting)
+		f.waitForStatus(id, fsm.TaskStarting)
 		f.waitForEnded()
 		heal()
 		f.subscribe()
-		f.waitForStatus(id, core.TaskStarting)
-		f.waitForStatus(id, core.TaskRunning)
+		f.waitForStatus(id, fsm.TaskStarting)
+		f.waitForStatus(id, fsm.TaskRunning)
 	})
 }
 
@@ -213,15 +214,15 @@ func TestFiltersOfEarlierSession(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	runVirtual(t, func(t *testing.T, f *virtualFixture) {
 		id, agent := f.launch()
-		f.waitForStatus(id, core.TaskRunning)
+		f.waitForStatus(id, fsm.TaskRunning)
 		host := f.cluster.Hosts[0]
 		host.Partition()
-		if r := f.waitForStatus(id, core.TaskPartitioned); r.Agent != agent {
+		if r := f.waitForStatus(id, fsm.TaskPartitioned); r.Agent != agent {
 			t.Errorf("got %+v, want agent %s", r, agent)
 		}
 		f.waitForEvent("the loss of the agent", func(n master.Event) bool { return n.AgentLost == agent })
 		host.Recover()
-		f.waitForStatus(id, core.TaskRunning)
+		f.waitForStatus(id, fsm.TaskRunning)
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -24,7 +24,7 @@ type acceptBuilder struct {
 var errVolumeNotOffered = errors.New("the volume was not offered")
 
 // operations converts operations. It skips those that the offers do not allow, as the master would.
-func (b *acceptBuilder) operations(ops []core.Operation) (out []mesos.Offer_Operation) {
+func (b *acceptBuilder) operations(ops []leader.Operation) (out []mesos.Offer_Operation) {
 	for _, op := range ops {
 		converted, err := b.operation(op)
 		if err != nil {
@@ -37,15 +37,15 @@ func (b *acceptBuilder) operations(ops []core.Operation) (out []mesos.Offer_Oper
 }
 
 // operation converts an operation. It has no ID, because the next offer shows its result.
-func (b *acceptBuilder) operation(op core.Operation) (mesos.Offer_Operation, error) {
+func (b *acceptBuilder) operation(op leader.Operation) (mesos.Offer_Operation, error) {
 	switch op.Kind {
-	case core.OpReserve:
+	case leader.OpReserve:
 		reserved, err := b.reserve(op.Reservation)
 		return mesos.Offer_Operation{Type: mesos.Offer_Operation_RESERVE, Reserve: &mesos.Offer_Operation_Reserve{Resources: reserved}}, err
-	case core.OpUnreserve:
+	case leader.OpUnreserve:
 		released, err := b.allocateOwned(op.Reservation)
 		return mesos.Offer_Operation{Type: mesos.Offer_Operation_UNRESERVE, Unreserve: &mesos.Offer_Operation_Unreserve{Resources: released}}, err
-	case core.OpCreate:
+	case leader.OpCreate:
 		volume, err := b.allocateDisk(op.Reservation)
 		volume.Disk = &mesos.Resource_DiskInfo{
 			Persistence: &mesos.Resource_DiskInfo_Persistence{ID: op.Volume, Principal: b.optionalPrincipal()},
@@ -59,10 +59,10 @@ func (b *acceptBuilder) operation(op core.Operation) (mesos.Offer_Operation, err
 	}
 	delete(b.volumes, op.Owner)
 	switch op.Kind {
-	case core.OpGrow:
+	case leader.OpGrow:
 		addition, err := b.allocateDisk(op.Reservation)
 		return mesos.Offer_Operation{Type: mesos.Offer_Operation_GROW_VOLUME, GrowVolume: &mesos.Offer_Operation_GrowVolume{Volume: *volume, Addition: addition}}, err
-	case core.OpDestroy:
+	case leader.OpDestroy:
 		return mesos.Offer_Operation{Type: mesos.Offer_Operation_DESTROY, Destroy: &mesos.Offer_Operation_Destroy{Volumes: []mesos.Resource{*volume}}}, nil
 	}
 	return mesos.Offer_Operation{}, errors.New("unknown operation")
@@ -107,7 +107,7 @@ func (b *acceptBuilder) allocateDisk(r place.Reservation) (mesos.Resource, error
 }
 
 // task returns the TaskInfo for a task.
-func (b *acceptBuilder) task(l core.Launched, framework string) (mesos.TaskInfo, error) {
+func (b *acceptBuilder) task(l leader.Launched, framework string) (mesos.TaskInfo, error) {
 	if !l.Reserved {
 		return b.taskInfo(l, framework, &b.shared)
 	}

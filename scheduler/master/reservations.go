@@ -6,7 +6,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -163,8 +163,8 @@ func (c *Config) optionalPrincipal() *string {
 }
 
 // Identity returns the name and the roles of the framework.
-func (c *Conn) Identity() core.Identity {
-	return core.Identity{Name: c.config.Name, Roles: c.config.Roles}
+func (c *Conn) Identity() leader.Identity {
+	return leader.Identity{Name: c.config.Name, Roles: c.config.Roles}
 }
 
 // CanReserve reports whether the framework has a role for which resources can be reserved.

@@ -43,6 +43,14 @@ func (p resourcePool) ports() (ranges mesos.Ranges) {
 	return ranges.Sort().Squash()
 }
 
+// portRanges converts the ports for package place.
+func (p resourcePool) portRanges() (ranges []place.Range) {
+	for _, r := range p.ports() {
+		ranges = append(ranges, place.Range{First: int(r.Begin), Last: int(r.End)})
+	}
+	return ranges
+}
+
 // allocate removes and returns the resources for a task. It modifies p even if it fails, but never
 // a clone of p.
 func (p *resourcePool) allocate(need place.Resources, ports []int) (out []mesos.Resource, err error) {

@@ -15,7 +15,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/mesosapi"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/test/support/certs"
 	"github.com/dewarhq/dewar/test/support/idleexecutor"
@@ -57,7 +58,7 @@ func TestSecured(t *testing.T) {
 	if err := os.WriteFile(caFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: endpoint.Certificate().Raw}), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := master.Config{Secure: true, TLS: mesosapi.TLS{Verify: true, CAPath: caFile}, Principal: "dewar", Secret: "hunter2"}
+	c := master.Config{Secure: true, TLS: mesosapi.TLS{CAPath: caFile}, Principal: "dewar", Secret: "hunter2"}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -66,9 +67,14 @@ func TestSecured(t *testing.T) {
 	c.Executor = master.Executor{Shim: self, Environment: idleexecutor.Environment(notes)}
 	w := newFixture(t, c)
 	id, agent := w.launch()
-	w.waitForStatus(id, core.TaskRunning)
-	w.Kill(core.Kill{Task: id, Agent: agent}, new(core.State))
-	w.waitForStatus(id, core.TaskKilled)
+	w.waitForStatus(id, fsm.TaskRunning)
+	w.Kill(leader.Kill{Task: id, Agent: agent}, new(fsm.State))
+	w.waitForStatus(id, fsm.TaskKilled)
+
+	inventory, err := w.ReadInventory(t.Context(), c.Masters)
+	if err != nil || len(inventory.Agents) == 0 {
+		t.Errorf("got the inventory %+v and the error %v", inventory, err)
+	}
 
 	for name, change := range map[string]func(*master.Config){
 		"401":         func(c *master.Config) { c.Secret = "hunter3" },

@@ -6,7 +6,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // Every state of Mesos is accepted. An unknown task is killed if it is alive in that
@@ -16,8 +16,8 @@ func TestStatusTranslation(t *testing.T) {
 	for number, name := range mesos.TaskState_name {
 		state := mesos.TaskState(number)
 		r := convertStatus(&mesos.TaskStatus{TaskID: mesos.TaskID{Value: "stranger"}, State: &state})
-		o := new(core.State).Apply(core.Event{Reported: &r.Reported})
-		if o.Rejection != nil || (o.Kill != "") != isAlive[state] {
+		o := new(fsm.State).Apply(fsm.Event{Reported: &r.Reported})
+		if o.Rejection != nil || (o.Delta.Unwanted.Task != "") != isAlive[state] {
 			t.Errorf("%s: got %+v %v; want no rejection, and a kill only for a live task", name, o, o.Rejection)
 		}
 	}
@@ -30,18 +30,18 @@ func TestHostFaultReasons(t *testing.T) {
 		state   mesos.TaskState
 		reason  mesos.TaskStatus_Reason
 		source  mesos.TaskStatus_Source
-		status  core.Status
+		status  fsm.Status
 		machine bool
 	}{
-		{mesos.TASK_UNREACHABLE, mesos.REASON_AGENT_REMOVED, mesos.SOURCE_AGENT, core.TaskPartitioned, false},
-		{mesos.TASK_UNKNOWN, mesos.REASON_RECONCILIATION, mesos.SOURCE_AGENT, core.TaskPartitioned, false},
-		{mesos.TASK_GONE, mesos.REASON_RECONCILIATION, mesos.SOURCE_AGENT, core.TaskLost, true},
-		{mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED, mesos.SOURCE_AGENT, core.TaskFailed, true},
-		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED, mesos.SOURCE_AGENT, core.TaskFailed, true},
-		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED, mesos.SOURCE_EXECUTOR, core.TaskFailed, false}, // the task asks for too much
-		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_UPDATE_FAILED, mesos.SOURCE_AGENT, core.TaskFailed, true},
-		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LIMITATION_MEMORY, mesos.SOURCE_AGENT, core.TaskFailed, false},
-		{mesos.TASK_ERROR, mesos.REASON_TASK_INVALID, mesos.SOURCE_AGENT, core.TaskLost, false},
+		{mesos.TASK_UNREACHABLE, mesos.REASON_AGENT_REMOVED, mesos.SOURCE_AGENT, fsm.TaskPartitioned, false},
+		{mesos.TASK_UNKNOWN, mesos.REASON_RECONCILIATION, mesos.SOURCE_AGENT, fsm.TaskPartitioned, false},
+		{mesos.TASK_GONE, mesos.REASON_RECONCILIATION, mesos.SOURCE_AGENT, fsm.TaskLost, true},
+		{mesos.TASK_FAILED, mesos.REASON_EXECUTOR_TERMINATED, mesos.SOURCE_AGENT, fsm.TaskFailed, true},
+		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED, mesos.SOURCE_AGENT, fsm.TaskFailed, true},
+		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LAUNCH_FAILED, mesos.SOURCE_EXECUTOR, fsm.TaskFailed, false}, // the task asks for too much
+		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_UPDATE_FAILED, mesos.SOURCE_AGENT, fsm.TaskFailed, true},
+		{mesos.TASK_FAILED, mesos.REASON_CONTAINER_LIMITATION_MEMORY, mesos.SOURCE_AGENT, fsm.TaskFailed, false},
+		{mesos.TASK_ERROR, mesos.REASON_TASK_INVALID, mesos.SOURCE_AGENT, fsm.TaskLost, false},
 	} {
 		if r := convertStatus(&mesos.TaskStatus{State: &c.state, Reason: &c.reason, Source: &c.source}); r.Status != c.status || r.HostFault != c.machine {
 			t.Errorf("%s, %s: got %s, %v; want %s, %v", c.state, c.reason, r.Status, r.HostFault, c.status, c.machine)

@@ -9,14 +9,14 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
 
 // taskInfo returns the TaskInfo for a task (see docs/reference/executor-protocol.md). It removes the
 // task's resources from pool.
-func (s *session) taskInfo(l core.Launched, framework string, pool *resourcePool) (mesos.TaskInfo, error) {
+func (s *session) taskInfo(l leader.Launched, framework string, pool *resourcePool) (mesos.TaskInfo, error) {
 	job := &l.Config.Job
 	_, _, name := l.Task.Job.Parts()
 	assignment := task.Assignment{
@@ -49,7 +49,7 @@ func (s *session) taskInfo(l core.Launched, framework string, pool *resourcePool
 	}, nil
 }
 
-func (s *session) executorInfo(l core.Launched, framework string, resources []mesos.Resource) *mesos.ExecutorInfo {
+func (s *session) executorInfo(l leader.Launched, framework string, resources []mesos.Resource) *mesos.ExecutorInfo {
 	shell, x, source := false, s.Executor, "dewar"
 	command := &mesos.CommandInfo{
 		Shell: &shell, Value: &x.Shim, User: &s.User,

@@ -11,15 +11,16 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/task"
 )
 
 // buildTaskInfo returns the TaskInfo of instance 3 of www/prod/web, which has two ports.
-func buildTaskInfo(t *testing.T, config *core.Config) mesos.TaskInfo {
+func buildTaskInfo(t *testing.T, config *fsm.Config) mesos.TaskInfo {
 	t.Helper()
 	pool := resourcePool{resources.Build().Name(resources.NamePorts).Ranges(resources.BuildRanges().Span(31000, 31001).Ranges).Resource}
-	launched := core.Launched{Config: config, Task: &core.Task{ID: "t", Job: "www/prod/web", Instance: 3, Ports: map[string]int{"http": 31000, "admin": 31001}}}
+	launched := leader.Launched{Config: config, Task: &fsm.Task{ID: "t", Job: "www/prod/web", Instance: 3, Ports: map[string]int{"http": 31000, "admin": 31001}}}
 	info, err := new(session).taskInfo(launched, "framework", &pool)
 	if err != nil {
 		t.Fatal(err)
@@ -40,16 +41,16 @@ func TestTaskLabels(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		config core.Config
+		config fsm.Config
 		want   []string
 	}{
-		{core.Config{}, []string{"org.apache.aurora.tier=preemptible"}},
+		{fsm.Config{}, []string{"org.apache.aurora.tier=preemptible"}},
 		{
-			core.Config{Job: task.Job{Metadata: map[string]string{"team": "{{&a}}", "build": "7"}}},
+			fsm.Config{Job: task.Job{Metadata: map[string]string{"team": "{{&a}}", "build": "7"}}},
 			[]string{"org.apache.aurora.tier=preemptible", "org.apache.aurora.metadata.build=7", "org.apache.aurora.metadata.team={{a}}"},
 		},
 		{
-			core.Config{Job: task.Job{Tier: task.Preferred}, Origin: &core.Origin{Sent: sent}},
+			fsm.Config{Job: task.Job{Tier: task.Preferred}, Origin: &fsm.Origin{Sent: sent}},
 			[]string{"org.apache.aurora.tier=preferred", "org.apache.aurora.metadata.team=a", "org.apache.aurora.metadata.team=b"},
 		},
 	} {
@@ -64,7 +65,7 @@ func TestTaskLabels(t *testing.T) {
 }
 
 func TestDiscoveryInfo(t *testing.T) {
-	d := buildTaskInfo(t, &core.Config{Job: task.Job{Cluster: "east"}}).Discovery
+	d := buildTaskInfo(t, &fsm.Config{Job: task.Job{Cluster: "east"}}).Discovery
 	got := []string{d.GetVisibility().String(), d.GetName(), d.GetEnvironment(), d.GetLocation()}
 	for _, p := range d.GetPorts().GetPorts() {
 		got = append(got, fmt.Sprint(p.GetName(), " ", p.Number, " ", p.GetProtocol()))
@@ -81,7 +82,7 @@ func TestShutdownGracePeriod(t *testing.T) {
 		5 * time.Minute:  5*time.Minute + 30*time.Second,
 		1<<63 - 1:        24*time.Hour + 30*time.Second,
 	} {
-		info := buildTaskInfo(t, &core.Config{Job: task.Job{Task: task.Task{FinalizationWait: task.Duration(wait)}}})
+		info := buildTaskInfo(t, &fsm.Config{Job: task.Job{Task: task.Task{FinalizationWait: task.Duration(wait)}}})
 		if got := time.Duration(info.Executor.ShutdownGracePeriod.GetNanoseconds()); got != want {
 			t.Errorf("finalization_wait %v: got %v, want %v", wait, got, want)
 		}

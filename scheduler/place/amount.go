@@ -34,6 +34,11 @@ func maxAmount(a, b *amount) amount {
 	return amount{max(a.cpu, b.cpu), max(a.ram, b.ram), max(a.disk, b.disk), max(a.gpu, b.gpu), max(a.ports, b.ports)}
 }
 
+// minAmount returns the minimum of each resource.
+func minAmount(a, b amount) amount {
+	return amount{min(a.cpu, b.cpu), min(a.ram, b.ram), min(a.disk, b.disk), min(a.gpu, b.gpu), min(a.ports, b.ports)}
+}
+
 // fitEstimator estimates how many tasks of one size fit into an amount. It considers only CPU
 // and RAM, because it serves only to order agents by free resources.
 type fitEstimator struct{ cpu, ram float32 }

@@ -57,8 +57,6 @@ type capacity struct {
 	// stay here after they are used or declined, however old they are.
 	recent []*offer
 
-	maxOffered amount // the maximum of recentTotal so far
-
 	bucket *bucket
 
 	// leaf is the position of the capacity in bucket.capacities.

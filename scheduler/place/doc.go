@@ -1,6 +1,6 @@
 // Package place holds the current Mesos offers, finds placements for tasks, and explains why a task
 // cannot be placed. The time is an argument, and random numbers come from a seed, so it is
-// deterministic, except when Vacate runs out of steps. The caller, package core, decides which task
+// deterministic, except when Vacate runs out of steps. The caller, package leader, decides which task
 // is placed first, which tasks may be preempted, and what quotas allow.
 //
 //	Add, Rescind    the master made or rescinded an offer
@@ -82,4 +82,5 @@
 //	vacate.go                  the choice of victims for a preemption
 //	explain.go, unusable.go    why a task does not fit
 //	hosts.go, free.go          queries that scan all agents
+//	inventory.go, room*.go     whether a task would fit after others have exited
 package place

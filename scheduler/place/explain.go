@@ -186,10 +186,14 @@ func (p *OfferPool) constraintObstacles(n *Need, a *agent) []obstacle {
 		case !c.matches(a.attributes):
 			result = append(result, obstacle{code: v1.VetoConstraint, weight: weightMismatch, reason: c.mismatchReason(), detail: c.mismatchDetail(&a.Agent)})
 		case c.Limit > 0 && g != nil && g.maxTasks(a.attributes, c.Attribute) >= c.Limit:
-			result = append(result, obstacle{code: v1.VetoLimit, weight: weightLimitReached, reason: fmt.Sprintf("limit:%d reached for this %s", c.Limit, c.Attribute)})
+			result = append(result, obstacle{code: v1.VetoLimit, weight: weightLimitReached, reason: c.limitReason()})
 		}
 	}
 	return result
+}
+
+func (c *Constraint) limitReason() string {
+	return fmt.Sprintf("limit:%d reached for this %s", c.Limit, c.Attribute)
 }
 
 // mismatchReason describes the agents that do not satisfy the constraint.

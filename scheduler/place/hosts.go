@@ -24,6 +24,16 @@ func (p *OfferPool) IsEligible(n Need, agent string) bool {
 	return a != nil && len(p.constraintObstacles(&n, a)) == 0
 }
 
+// IsEligibleInstead is IsEligible for a task that takes the place of one of its group on that agent. isCounted tells
+// whether the pool still has that task.
+func (p *OfferPool) IsEligibleInstead(n Need, agent string, isCounted bool) bool {
+	if a := p.agents[agent]; a != nil && isCounted {
+		p.adjustCount(p.groupFor(n.Group), a, -1)
+		defer p.adjustCount(p.groupFor(n.Group), a, 1)
+	}
+	return p.IsEligible(n, agent)
+}
+
 // MayFit reports whether a task fits on any agent, judging by its current offers or, if it has
 // none, by what was left of its last offer within 10 minutes.
 func (p *OfferPool) MayFit(now time.Time, n Need) bool {

@@ -59,7 +59,7 @@ type Need struct {
 	// it to tell such a port from one that the agent does not have. It may be nil.
 	PortInUse func(agent string, port int) bool
 
-	// Lost reports whether an agent is gone. Explain and MayFit omit it; see also ExplainUnplaceable. It may be nil.
+	// Lost reports whether an agent is gone. Explain and MayFit omit it. It may be nil.
 	Lost func(agent string) bool
 
 	// Owner is the instance of the task. Explain does not blame its reservations for a shortage.

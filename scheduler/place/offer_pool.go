@@ -115,8 +115,6 @@ func (p *OfferPool) Add(now time.Time, in Offer) {
 	for _, id := range o.capacity.offers {
 		o.capacity.recent = append(o.capacity.recent, p.offers[id])
 	}
-	offered := o.capacity.recentTotal()
-	o.capacity.maxOffered = maxAmount(&o.capacity.maxOffered, &offered)
 	p.recomputeFree(o.capacity)
 }
 

@@ -7,13 +7,16 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/place"
 )
 
 // knownAgents returns the agents that the leader has learned of from the master, or nil on a
 // follower.
-func (l Loop) knownAgents() []core.KnownAgent {
+func (l Loop) knownAgents() []leader.KnownAgent {
 	if l.Agents == nil {
 		return nil
 	}
@@ -27,7 +30,8 @@ type agentFacts struct {
 	lost        bool
 	partitioned int // number of its tasks that are unreachable
 	drained     bool
-	lastTask    uint64 // number of its newest task
+	lastTask    uint64    // number of its newest task
+	lastChanged *fsm.Task // the task whose status has changed last, or nil
 }
 
 // Agents lists the agents that have made offers or run tasks. A follower knows only the latter.
@@ -35,8 +39,36 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 	if err := p.Authorize(Read, NoJob); err != nil {
 		return v1.Agents{}, err
 	}
+	out := v1.Agents{Agents: listAgents(s.node, s.config.Loop)}
+	if leader, known := s.store.Leader(); known && !s.node.IsLeader() {
+		out.LeaderURL = leader.URL
+	}
+	return redacted(p, NoJob, out), nil
+}
+
+// DiscoverAgents is like Agents, but adds the agents that only the master knows. It also makes the leader request
+// offers if it has suppressed them, so that an idle agent appears in a later list even if the master does not list it.
+func (s *Service) DiscoverAgents(p Principal) (v1.Agents, error) {
+	if err := s.authorizeOnLeader(p, Admin, NoJob); err != nil {
+		return v1.Agents{}, err
+	}
+	if s.config.Loop.Survey == nil {
+		return s.Agents(p)
+	}
+	registered, err := s.config.Loop.Survey()
+	if err != nil {
+		return v1.Agents{}, wrapError(Unavailable, err)
+	}
+	return redacted(p, NoJob, v1.Agents{Agents: listAgents(s.node, s.config.Loop, registered...)}), nil
+}
+
+// listAgents returns the agents, sorted by host. registered has any further ones.
+func listAgents(node *Node, loop Loop, registered ...place.Agent) []v1.Agent {
 	byID := map[string]*agentFacts{}
-	for _, a := range s.config.Loop.knownAgents() {
+	for _, a := range registered {
+		byID[a.ID] = &agentFacts{Agent: v1.Agent{ID: a.ID, Host: a.Host, Attributes: formatAttributes(a.Attributes)}}
+	}
+	for _, a := range loop.knownAgents() {
 		info := a.Offer.Agent
 		facts := &agentFacts{Agent: v1.Agent{ID: info.ID, Host: info.Host, Attributes: formatAttributes(info.Attributes)}, offered: !a.Offered.IsZero(), lost: !a.Lost.IsZero()}
 		if free := a.Offer.Resources; facts.offered && !facts.lost {
@@ -44,22 +76,32 @@ func (s *Service) Agents(p Principal) (v1.Agents, error) {
 		}
 		byID[info.ID] = facts
 	}
-	s.store.View(func(state *core.State) { addStoredAgents(byID, state) })
+	node.store.View(func(state *fsm.State) { addStoredAgents(byID, state) })
+	if node.IsLeader() {
+		markEarlierLosses(byID)
+	}
 	removeSuperseded(byID)
-	out := v1.Agents{Agents: []v1.Agent{}}
+	agents := []v1.Agent{}
 	for _, a := range byID {
 		a.State = a.state()
-		out.Agents = append(out.Agents, a.Agent)
+		agents = append(agents, a.Agent)
 	}
-	slices.SortFunc(out.Agents, func(a, b v1.Agent) int { return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.ID, b.ID)) })
-	if leader, known := s.store.Leader(); known && !s.node.IsLeader() {
-		out.LeaderURL = leader.URL
+	slices.SortFunc(agents, func(a, b v1.Agent) int { return cmp.Or(cmp.Compare(a.Host, b.Host), cmp.Compare(a.ID, b.ID)) })
+	return agents
+}
+
+// markEarlierLosses marks the agents that were lost before the leader's session with the master, which
+// does not report them again: the last sign of each is a task that was given up as unreachable.
+func markEarlierLosses(byID map[string]*agentFacts) {
+	for _, a := range byID {
+		if !a.offered && a.Tasks == 0 && a.lastChanged.MayRun() {
+			a.lost = true
+		}
 	}
-	return redacted(p, NoJob, out), nil
 }
 
 // addStoredAgents adds the agents that have run tasks to byID, and the tasks and drains of all.
-func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
+func addStoredAgents(byID map[string]*agentFacts, state *fsm.State) {
 	for id, stored := range state.Agents {
 		if byID[id] == nil {
 			byID[id] = &agentFacts{Agent: v1.Agent{ID: id, Host: stored.Host, Attributes: formatAttributes(stored.Attributes)}}
@@ -75,14 +117,17 @@ func addStoredAgents(byID map[string]*agentFacts, state *core.State) {
 			continue
 		}
 		a.lastTask = max(a.lastTask, t.Number)
+		if a.lastChanged == nil || t.Since().After(a.lastChanged.Since()) {
+			a.lastChanged = t
+		}
 		if t.Status.Active() {
 			a.Tasks++
 		}
-		if t.Status == core.TaskPartitioned {
+		if t.Status == fsm.TaskPartitioned {
 			a.partitioned++
 		}
 	}
-	reserved := state.ReservedByAgent()
+	reserved := query.ReservedByAgent(state)
 	for id, a := range byID {
 		a.drained = state.Drains[a.Host] != nil
 		a.Reserved = convertAmount(reserved[id])

@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
@@ -14,22 +15,22 @@ func TestAgentsListEachHostOnce(t *testing.T) {
 	f := newRoleFixture(t)
 	f.must(f.create("db", "instances: 1", withStorage))
 	f.addVolume("db")
-	f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey("db")}})
+	f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey("db")}})
 	f.must(f.create("web", "instances: 3", oneCPU))
 	for i, agent := range []place.Agent{{ID: "old", Host: "h1"}, {ID: "older", Host: "h2"}, {ID: "newer", Host: "h2"}} {
 		var id string
-		f.store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: teamKey("web"), Instance: i}].Task })
+		f.store.View(func(s *fsm.State) { id = s.Instances[fsm.Slot{Job: teamKey("web"), Instance: i}].Task })
 		_, err := f.store.Propose(t.Context(),
-			core.Event{At: time.Now(), Assigned: &core.Assigned{Task: id, Agent: agent.ID, Host: agent.Host}},
-			core.Event{At: time.Now(), Reported: &core.Reported{Task: id, Status: core.TaskLost}})
+			fsm.Event{At: time.Now(), Assigned: &fsm.Assigned{Task: id, Agent: agent.ID, Host: agent.Host}},
+			fsm.Event{At: time.Now(), Reported: &fsm.Reported{Task: id, Status: fsm.TaskLost}})
 		f.must(err)
 	}
-	offered := func(id, host string) core.KnownAgent {
+	offered := func(id, host string) leader.KnownAgent {
 		agent := place.Agent{ID: id, Host: host, Attributes: map[string][]string{"zone": {"a", "b"}, "rack": {"r1"}}}
-		return core.KnownAgent{Offered: time.Now(), Offer: place.Offer{Agent: agent, Resources: place.Resources{CPU: 3, Disk: 9 << 30}}}
+		return leader.KnownAgent{Offered: time.Now(), Offer: place.Offer{Agent: agent, Resources: place.Resources{CPU: 3, Disk: 9 << 30}}}
 	}
-	f.config.Loop.Agents = func() []core.KnownAgent {
-		return []core.KnownAgent{offered("a1", "h1"), offered("first", "shared"), offered("second", "shared")}
+	f.config.Loop.Agents = func() []leader.KnownAgent {
+		return []leader.KnownAgent{offered("a1", "h1"), offered("first", "shared"), offered("second", "shared")}
 	}
 
 	agents, err := f.Agents(caller(Read).Principal)

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // Request describes a requested change for the audit log. Its texts are not redacted.
@@ -20,14 +20,14 @@ type Request struct {
 	Reason    string // may be empty
 
 	// At most one of these is set. A request without them is for the whole cluster.
-	Job   core.Key
+	Job   fsm.Key
 	Hosts []string
 	Role  string
 }
 
 // DescribeRequest describes an event that a user can cause. It reports false for other events, and
 // for those that only accompany a change: pulses, and the end of a deployment.
-func DescribeRequest(e *core.Event) (_ Request, ok bool) {
+func DescribeRequest(e *fsm.Event) (_ Request, ok bool) {
 	r := Request{By: e.By, Job: JobOf(e)}
 	switch {
 	case e.Created != nil && e.Created.OneOff != "":
@@ -57,7 +57,7 @@ func DescribeRequest(e *core.Event) (_ Request, ok bool) {
 	case e.Updated != nil:
 		r.Operation = "update " + DescribeInstances(e.Updated.Instances)
 		r.Reason = e.Updated.Reason
-	case e.UpdateControlled != nil && e.UpdateControlled.Action != core.Pulse && e.UpdateControlled.Action != core.AwaitPulse:
+	case e.UpdateControlled != nil && e.UpdateControlled.Action != fsm.Pulse && e.UpdateControlled.Action != fsm.AwaitPulse:
 		r.Operation = string(e.UpdateControlled.Action) + " update"
 		if e.UpdateControlled.Force {
 			r.Operation = "force-" + r.Operation

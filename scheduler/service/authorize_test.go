@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
-const webKey core.Key = "www/prod/web"
+const webKey fsm.Key = "www/prod/web"
 
 const webFile = `jobs: [{role: www, environment: prod, cluster: c, name: web, service: true,
   task: {resources: {cpu: 1, ram: 64MB}, processes: [{name: p, cmdline: serve, env: {KEY: hunter2}}]}}]`
@@ -69,12 +69,12 @@ var requiredRoles = map[string]Role{
 	"Volumes": Read, "Why": Read, "Inspect": Read,
 
 	"CheckCreate": Deploy, "ControlCron": Deploy, "ControlUpdate": Deploy, "Create": Deploy, "Kill": Deploy,
-	"Exec": Deploy, "KeepAlive": Deploy, "Logs": Deploy, "Propose": Deploy, "Remove": Deploy, "Restart": Deploy, "CancelRestart": Deploy, "Revert": Deploy, "Scale": Deploy, "Update": Deploy,
+	"Exec": Deploy, "KeepAlive": Deploy, "Logs": Deploy, "TaskQuotation": Deploy, "Propose": Deploy, "Remove": Deploy, "Restart": Deploy, "CancelRestart": Deploy, "Revert": Deploy, "Scale": Deploy, "Update": Deploy,
 	"ConfirmVolumes": Deploy, "RemoveVolume": Deploy, "UseVolume": Deploy, "MeasureVolumes": Read,
 	"DeploymentChanges": Deploy, "FinishDeployment": Deploy,
 
 	"Activate": Admin, "AddPeer": Admin, "Backup": Admin, "Drain": Admin, "RemovePeer": Admin, "Restore": Admin, "SetQuota": Admin,
-	"Reconcile": Admin, "SaveBackup": Admin, "SavedBackups": Admin, "Snapshot": Admin,
+	"DiscoverAgents": Admin, "Reconcile": Admin, "SaveBackup": Admin, "SavedBackups": Admin, "Snapshot": Admin,
 }
 
 // callOperation calls a method of Service with valid arguments for the job in webFile, or else
@@ -82,8 +82,8 @@ var requiredRoles = map[string]Role{
 func callOperation(ctx context.Context, method reflect.Value, c Caller) error {
 	known := []any{
 		ctx, c, c.Principal, webKey, volumeID, []byte(webFile), new(bytes.Buffer), v1.Scale{Instances: 2},
-		UpdateRequest{JobFile: []byte(webFile)}, core.Event{Killed: &core.Killed{Job: webKey}},
-		core.UpdateControlled{Job: webKey}, core.CronControlled{Job: webKey}, v1.VolumeConfirmation{Job: string(webKey)},
+		UpdateRequest{JobFile: []byte(webFile)}, fsm.Event{Killed: &fsm.Killed{Job: webKey}},
+		fsm.UpdateControlled{Job: webKey}, fsm.CronControlled{Job: webKey}, v1.VolumeConfirmation{Job: string(webKey)},
 		v1.DeploymentQuery{Jobs: []string{string(webKey)}}, v1.DeploymentFinish{Jobs: []v1.JobRevision{{Job: string(webKey)}}},
 	}
 	var args []reflect.Value
@@ -103,7 +103,7 @@ func callOperation(ctx context.Context, method reflect.Value, c Caller) error {
 
 // The transports check roles too, so only this test notices an operation that does not.
 func TestEveryOperationIsAuthorized(t *testing.T) {
-	public := []string{"Authenticate", "CheckInstanceCount", "ClusterName", "InvalidTokenLines", "Node", "RequiresTokens", "RunStream"}
+	public := []string{"Authenticate", "CheckInstanceCount", "ClusterName", "InvalidTokenLines", "JobToStore", "NewConfig", "Node", "RequiresTokens", "RunStream", "TokenRemedy"}
 	s := newTestService(t)
 	addVolume(t, s)
 	for method := range reflect.TypeOf(s).Methods() {
@@ -128,13 +128,13 @@ func TestEveryOperationIsAuthorized(t *testing.T) {
 func TestProposeAuthorizesByEvent(t *testing.T) {
 	s := newTestService(t)
 	before := s.node.cursor()
-	if _, err := s.Propose(t.Context(), caller(Deploy), core.Event{Drained: &core.Drained{Hosts: []string{"h"}}}); !isDenied(err) {
+	if _, err := s.Propose(t.Context(), caller(Deploy), fsm.Event{Drained: &fsm.Drained{Hosts: []string{"h"}}}); !isDenied(err) {
 		t.Errorf("drain with the deploy role: got %v, want permission denied", err)
 	}
-	if _, err := s.Propose(t.Context(), caller(Admin), core.Event{Framework: &core.Framework{ID: "f"}}); err == nil {
+	if _, err := s.Propose(t.Context(), caller(Admin), fsm.Event{Framework: &fsm.Framework{ID: "f"}}); err == nil {
 		t.Error("an administrator could propose an internal event")
 	}
-	_, err := s.Propose(t.Context(), caller(Read), core.Event{Killed: &core.Killed{Job: webKey}})
+	_, err := s.Propose(t.Context(), caller(Read), fsm.Event{Killed: &fsm.Killed{Job: webKey}})
 	if !isDenied(err) || !strings.Contains(err.Error(), string(webKey)) {
 		t.Errorf("kill with the read role: got %v, want permission denied for %s", err, webKey)
 	}

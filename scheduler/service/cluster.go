@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -54,7 +54,7 @@ func (s *Service) Cluster(ctx context.Context, p Principal) (v1.Cluster, error) 
 	if s.config.Loop.Warnings != nil {
 		out.Warnings = s.config.Loop.Warnings()
 	}
-	s.store.View(func(state *core.State) { out.Framework = state.Framework })
+	s.store.View(func(state *fsm.State) { out.Framework = state.Framework })
 	if s.store.Ready() { // a replay passes through the earlier formats
 		out.LogFormat = s.store.Format()
 	}

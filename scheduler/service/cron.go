@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/cron"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
@@ -20,7 +21,7 @@ const maxNextRuns = 1000
 const dueLayout = "2006-01-02 15:04 -07:00"
 
 // Cron returns the schedule of a cron job, with its next count run times and its last runs.
-func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
+func (s *Service) Cron(p Principal, key fsm.Key, count int) (v1.Cron, error) {
 	if count > maxNextRuns {
 		return v1.Cron{}, errorf(Invalid, "next", "next is too large: %d (limit %d)", count, maxNextRuns)
 	}
@@ -42,7 +43,7 @@ func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
 	if err != nil {
 		return v1.Cron{}, err
 	}
-	for _, run := range append([]*core.CronRun{v.Cron.Waiting, v.Cron.Running}, reversedRuns(v.Cron.RecentRuns)...) {
+	for _, run := range append([]*fsm.CronRun{v.Cron.Waiting, v.Cron.Running}, reversedRuns(v.Cron.RecentRuns)...) {
 		if run != nil {
 			out.Runs = append(out.Runs, convertCronRun(run, run == v.Cron.Waiting, zone))
 		}
@@ -50,13 +51,13 @@ func (s *Service) Cron(p Principal, key core.Key, count int) (v1.Cron, error) {
 	return redacted(p, key, out), nil
 }
 
-func reversedRuns(runs []*core.CronRun) []*core.CronRun {
+func reversedRuns(runs []*fsm.CronRun) []*fsm.CronRun {
 	runs = slices.Clone(runs)
 	slices.Reverse(runs)
 	return runs
 }
 
-func convertCronRun(run *core.CronRun, waiting bool, zone *time.Location) v1.CronRun {
+func convertCronRun(run *fsm.CronRun, waiting bool, zone *time.Location) v1.CronRun {
 	out := v1.CronRun{
 		Due:    run.Due.In(zone),
 		First:  run.First,
@@ -70,7 +71,7 @@ func convertCronRun(run *core.CronRun, waiting bool, zone *time.Location) v1.Cro
 		out.First = run.First.In(zone)
 	}
 	if waiting {
-		out.Status = core.RunWaits
+		out.Status = fsm.RunWaits
 	}
 	for status, n := range run.Tasks {
 		out.Tasks[string(status)] = n
@@ -80,7 +81,7 @@ func convertCronRun(run *core.CronRun, waiting bool, zone *time.Location) v1.Cro
 
 // nextRuns returns up to count upcoming run times. It returns none if the job is not a cron job
 // or its schedule is paused.
-func nextRuns(j *core.Job, now time.Time, count int) ([]time.Time, error) {
+func nextRuns(j *fsm.Job, now time.Time, count int) ([]time.Time, error) {
 	times := []time.Time{}
 	if j.Cron == nil || j.Cron.Suspended != "" {
 		return times, nil
@@ -91,11 +92,8 @@ func nextRuns(j *core.Job, now time.Time, count int) ([]time.Time, error) {
 		return nil, err
 	}
 	at := now
-	if j.Cron.After.After(now) {
-		at = j.Cron.After
-	}
 	for range count {
-		at = schedule.Next(at)
+		at = query.NextRun(j.Cron, schedule, at)
 		if at.IsZero() {
 			break
 		}
@@ -105,7 +103,7 @@ func nextRuns(j *core.Job, now time.Time, count int) ([]time.Time, error) {
 }
 
 // describeSchedule describes a cron job's schedule and next run. It returns "" for other jobs.
-func describeSchedule(j *core.Job) string {
+func describeSchedule(j *fsm.Job) string {
 	if j.Cron == nil {
 		return ""
 	}
@@ -121,8 +119,8 @@ func describeSchedule(j *core.Job) string {
 }
 
 // describeFailingRun explains why a cron job is not succeeding, or returns "".
-func describeFailingRun(j *core.Job) string {
-	run := j.FailingRun()
+func describeFailingRun(j *fsm.Job) string {
+	run := query.FailingRun(j)
 	if run == nil {
 		return ""
 	}
@@ -131,19 +129,19 @@ func describeFailingRun(j *core.Job) string {
 		zone = time.UTC
 	}
 	subject := "the run of " + run.Due.In(zone).Format(dueLayout)
-	switch core.RunResult(run.Tasks) {
-	case core.TaskFailed:
+	switch fsm.RunResult(run.Tasks) {
+	case fsm.TaskFailed:
 		return subject + " failed"
-	case core.TaskKilled:
+	case fsm.TaskKilled:
 		return subject + " was " + wording.Reword(run.Why)
-	case core.StatusDiscarded:
+	case fsm.StatusDiscarded:
 		return subject + " has an unknown result"
 	}
 	return subject + " has not finished, and two or more runs have been due since"
 }
 
 // stoppedRunWarning returns a warning if "dewar cron start" has stopped any of the tasks that it changed.
-func stoppedRunWarning(changed []*core.Task) string {
+func stoppedRunWarning(changed []*fsm.Task) string {
 	for _, t := range changed {
 		if t.KillReason != "" {
 			return fmt.Sprintf("stopping the current run of %s; the new run replaces it", t.Job)
@@ -153,22 +151,22 @@ func stoppedRunWarning(changed []*core.Task) string {
 }
 
 // ControlCron starts a run of a cron job, or pauses, resumes or removes its schedule.
-func (s *Service) ControlCron(ctx context.Context, c Caller, control core.CronControlled) (v1.Done, error) {
+func (s *Service) ControlCron(ctx context.Context, c Caller, control fsm.CronControlled) (v1.Done, error) {
 	if err := checkReason(control.Reason); err != nil {
 		return v1.Done{}, err
 	}
 	if control.Action == v1.ActionDeschedule {
-		return s.propose(ctx, c, core.Event{Killed: &core.Killed{Job: control.Job, OnlySchedule: true, Reason: control.Reason}}, "descheduled")
+		return s.propose(ctx, c, fsm.Event{Killed: &fsm.Killed{Job: control.Job, OnlySchedule: true, Reason: control.Reason}}, "descheduled")
 	}
-	done, err := s.propose(ctx, c, core.Event{CronControlled: &control}, cronActionMessages[control.Action])
-	if err == nil && control.Action == core.CronStart && hasQueuedRun(findJob(s.store, control.Job)) {
+	done, err := s.propose(ctx, c, fsm.Event{CronControlled: &control}, cronActionMessages[control.Action])
+	if err == nil && control.Action == fsm.CronStart && hasQueuedRun(findJob(s.store, control.Job)) {
 		done.Said = "queued; it starts when the current run has ended"
 	}
 	return done, err
 }
 
 // hasQueuedRun reports whether a run of a job, which may be nil, waits because of cron_collision_policy: queue.
-func hasQueuedRun(j *core.Job) bool {
+func hasQueuedRun(j *fsm.Job) bool {
 	if j == nil || j.Cron == nil {
 		return false
 	}
@@ -176,8 +174,8 @@ func hasQueuedRun(j *core.Job) bool {
 }
 
 // cronActionMessages holds the confirmation message for each cron action.
-var cronActionMessages = map[core.CronAction]string{
-	core.CronStart:  "started",
-	core.CronPause:  "schedule paused",
-	core.CronResume: "schedule resumed",
+var cronActionMessages = map[fsm.CronAction]string{
+	fsm.CronStart:  "started",
+	fsm.CronPause:  "schedule paused",
+	fsm.CronResume: "schedule resumed",
 }

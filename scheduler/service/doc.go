@@ -20,6 +20,6 @@
 // DescribeRequest words such an event for the audit log. The few changes that append no event, such as
 // a restore, log their Request themselves.
 //
-// The package contains neither the rules for jobs, which are in core, nor anything specific to
+// The package contains neither the rules for jobs, which are in fsm, nor anything specific to
 // Mesos.
 package service

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -35,7 +35,7 @@ func (s *Service) Drain(ctx context.Context, c Caller, in v1.Maintenance) (v1.Dr
 	if err != nil {
 		return v1.Drains{}, err
 	}
-	event := core.Event{Drained: &core.Drained{
+	event := fsm.Event{Drained: &fsm.Drained{
 		Hosts: hosts, Timeout: task.Duration(timeout * float64(time.Second)), DefaultTimeout: in.Timeout == nil, Until: in.Until.UTC(), Reason: in.Reason,
 	}}
 	if _, err := s.Propose(ctx, c, event); err != nil {
@@ -53,7 +53,7 @@ func (s *Service) Activate(ctx context.Context, c Caller, in v1.Activation) (v1.
 	if err != nil {
 		return v1.Drains{}, err
 	}
-	if _, err := s.Propose(ctx, c, core.Event{Activated: &core.Activated{Hosts: hosts}}); err != nil {
+	if _, err := s.Propose(ctx, c, fsm.Event{Activated: &fsm.Activated{Hosts: hosts}}); err != nil {
 		return v1.Drains{}, err
 	}
 	return s.drainStatus(nil), nil
@@ -71,7 +71,7 @@ func (s *Service) Drains(p Principal) (v1.Drains, error) {
 // all drained hosts.
 func (s *Service) drainStatus(hosts []string) v1.Drains {
 	byHost := map[string]*v1.Drain{}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		if len(hosts) == 0 {
 			hosts = slices.Collect(maps.Keys(state.Drains))
 		}
@@ -114,7 +114,7 @@ func (s *Service) markUnknownHosts(drains []v1.Drain) {
 		d := &drains[i]
 		d.Seen = known[d.Host]
 		if !d.Seen && searches < maxHostSuggestions {
-			d.Nearest = nearestHost(d.Host, sorted())
+			d.Nearest = task.NearestHost(d.Host, sorted())
 			searches++
 		}
 	}

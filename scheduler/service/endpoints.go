@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // Endpoints returns the addresses of the listed tasks of the jobs that match a pattern. If port
@@ -17,7 +18,7 @@ func (s *Service) Endpoints(p Principal, pattern, port string, all bool) (v1.End
 		return v1.Endpoints{}, err
 	}
 	out := v1.Endpoints{Endpoints: []v1.Endpoint{}}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		for key, job := range state.Jobs {
 			if match(key) && !job.IsOneOff() {
 				out.Endpoints = append(out.Endpoints, jobEndpoints(state, job, all)...)
@@ -36,24 +37,24 @@ func (s *Service) Endpoints(p Principal, pattern, port string, all bool) (v1.End
 	return redacted(p, NoJob, out), nil
 }
 
-func jobEndpoints(state *core.State, job *core.Job, all bool) (endpoints []v1.Endpoint) {
+func jobEndpoints(state *fsm.State, job *fsm.Job, all bool) (endpoints []v1.Endpoint) {
 	for t := range state.ActiveTasks(job.Key) {
 		if t.Listed() && (all || len(t.Ports) > 0) {
-			endpoints = append(endpoints, convertLocation(job.Key, state.LocateTask(t)))
+			endpoints = append(endpoints, convertLocation(job.Key, query.LocateTask(state, t)))
 		}
 	}
 	if !all {
 		return endpoints
 	}
 	for i := range job.Size {
-		if location, found := state.Locate(core.Slot{Job: job.Key, Instance: i}); found && !location.Task.Listed() {
+		if location, found := query.Locate(state, fsm.Slot{Job: job.Key, Instance: i}); found && !location.Task.Listed() {
 			endpoints = append(endpoints, convertLocation(job.Key, location))
 		}
 	}
 	return endpoints
 }
 
-func convertLocation(key core.Key, l core.Location) v1.Endpoint {
+func convertLocation(key fsm.Key, l query.Location) v1.Endpoint {
 	e := v1.Endpoint{Job: string(key), Instance: l.Instance, Host: l.Host, Address: l.IP, Ports: l.Ports, Unlisted: !l.Task.Listed()}
 	if l.Task != nil {
 		e.Task = l.Task.ID

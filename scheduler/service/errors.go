@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 )
@@ -39,7 +39,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Unwrap returns the error of the store, or the *core.RejectedError, that caused e, if any.
+// Unwrap returns the error of the store, or the *fsm.RejectedError, that caused e, if any.
 func (e *Error) Unwrap() error { return e.cause }
 
 // errorf returns an Error. The text is truncated, because it may quote the request.
@@ -74,11 +74,11 @@ func (e *NotLeaderError) Error() string {
 // Unwrap returns store.ErrNotLeading.
 func (e *NotLeaderError) Unwrap() error { return store.ErrNotLeading }
 
-func rejectionError(r *core.RejectedError) *Error {
+func rejectionError(r *fsm.RejectedError) *Error {
 	switch r.Kind {
-	case core.Missing:
+	case fsm.Missing:
 		return wrapError(NotFound, r)
-	case core.Invalid:
+	case fsm.Invalid:
 		return wrapError(Invalid, r)
 	}
 	return wrapError(Conflict, r)

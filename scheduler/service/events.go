@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
@@ -19,7 +19,7 @@ import (
 type Subscription struct {
 	service   *Service
 	principal Principal
-	match     func(core.Key) bool // nil selects all events, including those that concern no job
+	match     func(fsm.Key) bool // nil selects all events, including those that concern no job
 	cursor    uint64
 }
 
@@ -48,9 +48,15 @@ func (s *Service) Subscribe(ctx context.Context, p Principal, pattern string, af
 	return sub, nil
 }
 
-// Next waits up to maxWait for events, and returns those that match, which may be none.
-func (sub *Subscription) Next(ctx context.Context, maxWait time.Duration) ([]v1.Event, error) {
-	batch, err := followWithin(ctx, sub.service.store, sub.cursor, maxWait)
+// Wait returns when there are further events, or after maxWait.
+func (sub *Subscription) Wait(ctx context.Context, maxWait time.Duration) error {
+	_, err := followWithin(ctx, sub.service.store, sub.cursor, maxWait)
+	return err
+}
+
+// Next reads a batch of events without waiting, and returns those that match, which may be none.
+func (sub *Subscription) Next(ctx context.Context) ([]v1.Event, error) {
+	batch, err := followWithin(ctx, sub.service.store, sub.cursor, 0)
 	var events []v1.Event
 	for i := range batch {
 		applied := &batch[i]
@@ -93,10 +99,10 @@ func (sub *Subscription) matches(applied *store.AppliedEvent) bool {
 	if sub.match == nil {
 		return true
 	}
-	matchJob := func(key core.Key) bool { return key != NoJob && sub.match(key) }
+	matchJob := func(key fsm.Key) bool { return key != NoJob && sub.match(key) }
 	return matchJob(JobOf(&applied.Event)) ||
-		slices.ContainsFunc(applied.Tasks, func(t *core.Task) bool { return matchJob(t.Job) }) ||
-		slices.ContainsFunc(applied.Changes, func(c core.Change) bool { return matchJob(c.Job) })
+		slices.ContainsFunc(applied.Tasks, func(t *fsm.Task) bool { return matchJob(t.Job) }) ||
+		slices.ContainsFunc(applied.Changes, func(c fsm.Change) bool { return matchJob(c.Job) })
 }
 
 func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
@@ -106,6 +112,8 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 		created := *event.Created
 		created.Origin = nil    // also contains the secrets
 		created.Deployment = "" // would confirm a guess at them
+		created.PendingJobs = nil
+		created.EnvFileNames = nil
 		HideSecrets(sub.principal, &created.Job)
 		event.Created = &created
 	}
@@ -113,6 +121,8 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 		updated := *event.Updated
 		updated.Origin, updated.Note = nil, nil
 		updated.Deployment = ""
+		updated.PendingJobs = nil
+		updated.EnvFileNames = nil
 		HideSecrets(sub.principal, &updated.Job)
 		event.Updated = &updated
 	}
@@ -133,12 +143,12 @@ func (sub *Subscription) convertEvent(applied *store.AppliedEvent) v1.Event {
 	// An event about one job can change others, for example by firing their timers.
 	out.Detail = redacted(sub.principal, JobOf(&event), out.Detail)
 	out.Tasks = RedactAcrossJobs(sub.principal, out.Tasks, jobOfTask)
-	out.Changes = RedactAcrossJobs(sub.principal, out.Changes, func(c v1.Change) core.Key { return core.Key(c.Job) })
+	out.Changes = RedactAcrossJobs(sub.principal, out.Changes, func(c v1.Change) fsm.Key { return fsm.Key(c.Job) })
 	return out
 }
 
 // rewordPayload replaces a payload that has a stored message by a copy with its text.
-func rewordPayload(e *core.Event) {
+func rewordPayload(e *fsm.Event) {
 	switch {
 	case e.Evicted != nil:
 		e.Evicted = new(*e.Evicted)
@@ -153,7 +163,7 @@ func rewordPayload(e *core.Event) {
 }
 
 // eventPayload returns the JSON name and value of the event's one populated field.
-func eventPayload(e *core.Event) (kind string, detail json.RawMessage) {
+func eventPayload(e *fsm.Event) (kind string, detail json.RawMessage) {
 	payload := *e
 	payload.At = time.Time{}
 	payload.By = ""
@@ -171,10 +181,10 @@ func eventPayload(e *core.Event) (kind string, detail json.RawMessage) {
 }
 
 // JobOf returns the job that an event names, or NoJob.
-func JobOf(e *core.Event) core.Key {
+func JobOf(e *fsm.Event) fsm.Key {
 	switch {
 	case e.Created != nil:
-		return core.KeyOf(&e.Created.Job)
+		return fsm.KeyOf(&e.Created.Job)
 	case e.Scaled != nil:
 		return e.Scaled.Job
 	case e.Restarted != nil:
@@ -186,7 +196,7 @@ func JobOf(e *core.Event) core.Key {
 	case e.Removed != nil:
 		return e.Removed.Job
 	case e.Updated != nil:
-		return core.KeyOf(&e.Updated.Job)
+		return fsm.KeyOf(&e.Updated.Job)
 	case e.UpdateControlled != nil:
 		return e.UpdateControlled.Job
 	case e.DeploymentFinished != nil && len(e.DeploymentFinished.Jobs) > 0:
@@ -215,8 +225,8 @@ func JobOf(e *core.Event) core.Key {
 		return e.VolumeDropped.Job
 	case e.IncreaseReserved != nil:
 		return e.IncreaseReserved.Job
-	case e.Covered != nil:
-		return e.Covered.Job
+	case e.HostsCounted != nil:
+		return e.HostsCounted.Job
 	}
 	return NoJob
 }

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/oneoff"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -27,7 +27,7 @@ var storageTemplateRE = regexp.MustCompile(`\{\{ *storage\.([a-z0-9_-]+) *\}\}`)
 
 // Exec creates a one-off job that runs a command with the current configuration of a job. The
 // result names the new job, which is stopped unless KeepAlive is called for it.
-func (s *Service) Exec(ctx context.Context, c Caller, key core.Key, in v1.Exec) (v1.Done, error) {
+func (s *Service) Exec(ctx context.Context, c Caller, key fsm.Key, in v1.Exec) (v1.Done, error) {
 	if err := s.authorizeOnLeader(c.Principal, Deploy, key); err != nil {
 		return v1.Done{}, err
 	}
@@ -52,7 +52,7 @@ func (s *Service) Exec(ctx context.Context, c Caller, key core.Key, in v1.Exec) 
 		return v1.Done{}, err
 	}
 	c.request = []any{key, in}
-	done, err := s.propose(ctx, c, core.Event{Created: created}, "created to run "+created.OneOff)
+	done, err := s.propose(ctx, c, fsm.Event{Created: created}, "created to run "+created.OneOff)
 	done.Warning = "" // the warnings about a job concern its deployment
 	if len(original.Task.Storage) > 0 {
 		done.Warning = "the command does not have the storage of " + string(key)
@@ -62,7 +62,7 @@ func (s *Service) Exec(ctx context.Context, c Caller, key core.Key, in v1.Exec) 
 
 // deriveOneOff returns the event that creates a one-off job, except for its name. The job has the
 // default tier, so that it preempts no service and requires no quota.
-func deriveOneOff(original *task.Job, in v1.Exec) (*core.Created, error) {
+func deriveOneOff(original *task.Job, in v1.Exec) (*fsm.Created, error) {
 	var argv, quoted []string
 	for _, arg := range in.Command {
 		argv = append(argv, task.Escape(arg))
@@ -94,11 +94,11 @@ func deriveOneOff(original *task.Job, in v1.Exec) (*core.Created, error) {
 		return nil, err
 	}
 	assigned, err := task.ReadAssignment(data)
-	return &core.Created{Job: job, Ports: assigned.PortNames(), OneOff: strings.Join(quoted, " ")}, err
+	return &fsm.Created{Job: job, Ports: assigned.PortNames(), OneOff: strings.Join(quoted, " ")}, err
 }
 
 // KeepAlive renews the lease of a one-off job.
-func (s *Service) KeepAlive(p Principal, key core.Key) (v1.Done, error) {
+func (s *Service) KeepAlive(p Principal, key fsm.Key) (v1.Done, error) {
 	if err := s.authorizeOnLeader(p, Deploy, key); err != nil {
 		return v1.Done{}, err
 	}

@@ -3,12 +3,13 @@ package service
 import (
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // InstanceHealth returns the health of an instance. Every view of the scheduler derives from it.
-func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHealth {
+func InstanceHealth(s *fsm.State, slot fsm.Slot, now time.Time) v1.InstanceHealth {
 	inst := s.Instances[slot]
 	newest := s.Tasks[inst.Task]
 	if newest == nil {
@@ -24,7 +25,7 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 		if t != newest && inst.PrecedesStart(t) {
 			break
 		}
-		if t != newest && (t.Status == core.TaskFailed || t.Status == core.TaskFinished) {
+		if t != newest && (t.Status == fsm.TaskFailed || t.Status == fsm.TaskFinished) {
 			h.Restarts++
 		}
 		if t.Health == nil {
@@ -32,7 +33,10 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 		}
 		h.Restarts += t.Health.Restarts
 		if failure := t.Health.LastFailure; h.LastFailure == nil && failure.Process != "" {
-			h.LastFailure = &v1.ProcessFailure{Task: t.ID, Process: failure.Process, Exit: failure.Exit, Output: failure.Output}
+			rule, reason := failure.Stop()
+			h.LastFailure = &v1.ProcessFailure{
+				Task: t.ID, Process: failure.Process, Exit: failure.Exit, Output: failure.Output, StoppedBy: string(rule), StopReason: reason,
+			}
 		}
 	}
 	return h
@@ -41,8 +45,8 @@ func InstanceHealth(s *core.State, slot core.Slot, now time.Time) v1.InstanceHea
 // hasOutlivedCrashLoop reports whether t appears to have ended its instance's crash loop: it has
 // been ready for at least 10 seconds, and for twice as long as its ancestor, the task before it,
 // ran. It returns false if ancestor is nil. This lets views show a recovery early;
-// core.State.CrashLooping, which the scheduler's rules use, waits a full minute.
-func hasOutlivedCrashLoop(t, ancestor *core.Task, now time.Time) bool {
+// fsm.State.CrashLooping, which the scheduler's rules use, waits a full minute.
+func hasOutlivedCrashLoop(t, ancestor *fsm.Task, now time.Time) bool {
 	const minReadyTime = 10 * time.Second
 	if !t.Ready() || t.CrashLooping() || ancestor == nil {
 		return false
@@ -55,7 +59,7 @@ func hasOutlivedCrashLoop(t, ancestor *core.Task, now time.Time) bool {
 }
 
 // JobHealth sums the health of a job's instances.
-func JobHealth(s *core.State, j *core.Job, now time.Time) *v1.JobHealth {
+func JobHealth(s *fsm.State, j *fsm.Job, now time.Time) *v1.JobHealth {
 	sum := &v1.JobHealth{}
 	steady, idle := s.SteadyOf(j), s.IdleOf(j)
 	for i := range j.Size {
@@ -66,7 +70,7 @@ func JobHealth(s *core.State, j *core.Job, now time.Time) *v1.JobHealth {
 		if i < len(idle) && idle[i] {
 			continue
 		}
-		h := InstanceHealth(s, core.Slot{Job: j.Key, Instance: i}, now)
+		h := InstanceHealth(s, fsm.Slot{Job: j.Key, Instance: i}, now)
 		sum.Restarts += h.Restarts
 		if h.Ready {
 			sum.Ready++
@@ -85,12 +89,12 @@ const slaWindow = 24 * time.Hour
 
 // SLAOf returns the SLA statistics of a service. It returns nil if the job is not a service or
 // there is nothing to measure yet.
-func SLAOf(j *core.Job, tasks []*core.Task, now time.Time) *v1.SLA {
+func SLAOf(j *fsm.Job, tasks []*fsm.Task, now time.Time) *v1.SLA {
 	if !j.Configs[j.Revision].Job.Service {
 		return nil
 	}
-	window := core.HistoryWindow(tasks, slaWindow, now)
-	stats, measured := core.Measure(tasks, now.Add(-window), now)
+	window := query.HistoryWindow(tasks, slaWindow, now)
+	stats, measured := query.Measure(tasks, now.Add(-window), now)
 	if !measured {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -37,7 +37,7 @@ func (s *Service) ResolveHosts(p Principal, names []string) ([]string, error) {
 	hosts := slices.Clone(names)
 	hostOf := s.agentHosts()
 	known := hostSet(hostOf)
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		for i, name := range names {
 			if host := hostOf[name]; host != "" && state.Drains[name] == nil {
 				hosts[i] = host
@@ -78,7 +78,7 @@ func (s *Service) agentHosts() map[string]string {
 	if hostOf == nil {
 		hostOf = map[string]string{}
 	}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		for id, a := range state.Agents {
 			hostOf[id] = cmp.Or(hostOf[id], a.Host)
 		}
@@ -94,25 +94,6 @@ func hostSet(hostOf map[string]string) map[string]bool {
 		set[host] = true
 	}
 	return set
-}
-
-// nearestHost returns the host that was most likely meant by name, or "" if none is similar. A
-// name without a domain is compared with the first label of each host.
-func nearestHost(name string, hosts []string) string {
-	if strings.Contains(name, ".") {
-		if nearest := task.Nearest(name, hosts); nearest != "" {
-			return nearest
-		}
-	}
-	labels := make([]string, len(hosts))
-	for i, host := range hosts {
-		labels[i], _, _ = strings.Cut(host, ".")
-	}
-	label, _, _ := strings.Cut(name, ".")
-	if nearest := task.Nearest(label, labels); nearest != "" {
-		return hosts[slices.Index(labels, nearest)]
-	}
-	return ""
 }
 
 // isHostName reports whether name is acceptable for a host that the scheduler does not know.

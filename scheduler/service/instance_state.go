@@ -3,30 +3,30 @@ package service
 import (
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // Users see these states in place of the status of a live task that is not healthy.
 const (
-	StateCrashLoop core.Status = "CRASH_LOOP"
-	StateDegraded  core.Status = "DEGRADED"  // listed, but not ready
-	StateNotReady  core.Status = "NOT_READY" // RUNNING, but neither ready nor listed
-	StateUnhealthy core.Status = "UNHEALTHY" // like StateNotReady, because a check is failing
+	StateCrashLoop fsm.Status = "CRASH_LOOP"
+	StateDegraded  fsm.Status = "DEGRADED"  // listed, but not ready
+	StateNotReady  fsm.Status = "NOT_READY" // RUNNING, but neither ready nor listed
+	StateUnhealthy fsm.Status = "UNHEALTHY" // like StateNotReady, because a check is failing
 )
 
 // StateStopped replaces the failure of a task whose service instance should no longer run.
-const StateStopped core.Status = "STOPPED"
+const StateStopped fsm.Status = "STOPPED"
 
 // TaskState returns the state that users see for a task.
-func TaskState(t *core.Task) core.Status {
+func TaskState(t *fsm.Task) fsm.Status {
 	switch {
-	case t.Status != core.TaskRunning && t.Status != core.TaskStarting:
+	case t.Status != fsm.TaskRunning && t.Status != fsm.TaskStarting:
 		return t.Status
 	case t.CrashLooping():
 		return StateCrashLoop
 	case t.WaitsForRestart() && !t.Listed():
 		return StateUnhealthy
-	case t.Ready() || t.Status == core.TaskStarting:
+	case t.Ready() || t.Status == fsm.TaskStarting:
 		return t.Status
 	case t.Listed():
 		return StateDegraded
@@ -37,10 +37,10 @@ func TaskState(t *core.Task) core.Status {
 }
 
 // IsStarting reports whether a task with these steps is on its way to being ready for the first time.
-func IsStarting(steps []core.Step) bool {
+func IsStarting(steps []fsm.Step) bool {
 	for _, s := range steps {
-		wasReady := s.Status == core.TaskRunning && !s.Unready
-		wasInterrupted := s.Status == core.TaskKilling || s.Status == core.TaskPartitioned
+		wasReady := s.Status == fsm.TaskRunning && !s.Unready
+		wasInterrupted := s.Status == fsm.TaskKilling || s.Status == fsm.TaskPartitioned
 		if wasReady || wasInterrupted || !s.Status.Active() {
 			return false
 		}
@@ -49,34 +49,40 @@ func IsStarting(steps []core.Step) bool {
 }
 
 // InstanceStates returns the state that users see for each instance of a job; "" for one without a task.
-func InstanceStates(s *core.State, j *core.Job) []core.Status {
-	states := make([]core.Status, j.Size)
+func InstanceStates(s *fsm.State, j *fsm.Job) []fsm.Status {
+	states := make([]fsm.Status, j.Size)
 	now := time.Now()
 	steady := s.SteadyOf(j)
 	for i := range states {
 		if i < len(steady) && steady[i] {
-			states[i] = core.TaskRunning
+			states[i] = fsm.TaskRunning
 			continue
 		}
-		states[i] = InstanceState(s, core.Slot{Job: j.Key, Instance: i}, now)
+		states[i] = InstanceState(s, fsm.Slot{Job: j.Key, Instance: i}, now)
 	}
 	return states
 }
 
-func InstanceState(s *core.State, slot core.Slot, now time.Time) core.Status {
+// InstanceState returns the state that users see for an instance. During an overlap, that is the state of
+// the task that serves, unless the new one is failing.
+func InstanceState(s *fsm.State, slot fsm.Slot, now time.Time) fsm.Status {
 	inst := s.Instances[slot]
 	t := s.Tasks[inst.Task]
 	switch {
-	case t == nil && inst.Wanted == core.Done && s.Jobs[slot.Job].Cron == nil: // a cron run has its own record
-		return core.StatusDiscarded
+	case t == nil && inst.Wanted == fsm.Done && s.Jobs[slot.Job].Cron == nil: // a cron run has its own record
+		return fsm.StatusDiscarded
 	case t == nil:
 		return ""
-	case inst.Wanted != core.Runs && SeverityOf(t.Status) == SeverityFailing && s.Config(t).Job.Service:
+	case inst.Wanted != fsm.Runs && SeverityOf(t.Status) == SeverityFailing && s.Config(t).Job.Service:
 		return StateStopped
 	case s.CrashLooping(slot, now):
 		return StateCrashLoop
 	}
-	return TaskState(t)
+	state := TaskState(t)
+	if serving := s.ServingTask(slot); serving != t && SeverityOf(state) != SeverityFailing {
+		return TaskState(serving)
+	}
+	return state
 }
 
 // Severity ranks how much attention a status needs.
@@ -91,13 +97,13 @@ const (
 )
 
 // SeverityOf returns the severity of a status, or of a state that replaces it.
-func SeverityOf(s core.Status) Severity {
+func SeverityOf(s fsm.Status) Severity {
 	switch s {
-	case core.TaskFailed, core.TaskLost, core.TaskThrottled, core.TaskPartitioned, StateCrashLoop, StateUnhealthy:
+	case fsm.TaskFailed, fsm.TaskLost, fsm.TaskThrottled, fsm.TaskPartitioned, StateCrashLoop, StateUnhealthy:
 		return SeverityFailing
-	case core.TaskPending, StateDegraded, StateNotReady:
+	case fsm.TaskPending, StateDegraded, StateNotReady:
 		return SeverityWaiting
-	case core.TaskAssigned, core.TaskStarting, core.TaskKilling:
+	case fsm.TaskAssigned, fsm.TaskStarting, fsm.TaskKilling:
 		return SeverityChanging
 	}
 	return SeverityOK
@@ -105,22 +111,22 @@ func SeverityOf(s core.Status) Severity {
 
 // UpdateStates maps the statuses of updates to the states that users see. They appear next to
 // the name of a job, so they must not read as the state of the job itself.
-var UpdateStates = map[core.UpdateStatus]string{
-	core.RollingForward: "UPDATING",
-	core.ForwardPaused:  "UPDATE_PAUSED",
-	core.ForwardWaits:   "AWAITING_PULSE",
-	core.RollingBack:    "ROLLING_BACK",
-	core.BackPaused:     "ROLLBACK_PAUSED",
-	core.BackWaits:      "AWAITING_PULSE",
-	core.RolledForward:  "UPDATED",
-	core.RolledBack:     "ROLLED_BACK",
-	core.UpdateAborted:  "UPDATE_ABORTED",
-	core.UpdateFailed:   "UPDATE_FAILED",
+var UpdateStates = map[fsm.UpdateStatus]string{
+	fsm.RollingForward: "UPDATING",
+	fsm.ForwardPaused:  "UPDATE_PAUSED",
+	fsm.ForwardWaits:   "AWAITING_PULSE",
+	fsm.RollingBack:    "ROLLING_BACK",
+	fsm.BackPaused:     "ROLLBACK_PAUSED",
+	fsm.BackWaits:      "AWAITING_PULSE",
+	fsm.RolledForward:  "UPDATED",
+	fsm.RolledBack:     "ROLLED_BACK",
+	fsm.UpdateAborted:  "UPDATE_ABORTED",
+	fsm.UpdateFailed:   "UPDATE_FAILED",
 }
 
 // TaskWithLog returns t or, if t has not started, its ancestor, whose log explains the restart.
-func TaskWithLog(s *core.State, t *core.Task) *core.Task {
-	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && (t.Agent == "" || t.Status == core.TaskAssigned) {
+func TaskWithLog(s *fsm.State, t *fsm.Task) *fsm.Task {
+	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && (t.Agent == "" || t.Status == fsm.TaskAssigned) {
 		return ancestor
 	}
 	return t

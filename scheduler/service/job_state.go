@@ -8,16 +8,17 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // JobState returns a one-word state for a job, and its severity. An update that needs attention
 // raises the severity, but the state still describes the instances.
-func JobState(s *core.State, j *core.Job, statuses []core.Status) (string, Severity) {
+func JobState(s *fsm.State, j *fsm.Job, statuses []fsm.Status) (string, Severity) {
 	state, level := summarizeInstances(j, statuses)
-	if s.HasHolds(j) {
+	if query.HasHolds(s, j) {
 		level = max(level, SeverityWaiting)
 	}
 	if UpdateBadge(j) != "" {
@@ -27,10 +28,10 @@ func JobState(s *core.State, j *core.Job, statuses []core.Status) (string, Sever
 }
 
 // UpdateBadge returns the state of the job's update if it needs attention, and "" otherwise.
-func UpdateBadge(j *core.Job) string {
+func UpdateBadge(j *fsm.Job) string {
 	u := LastUpdate(j)
 	switch {
-	case u == nil, u.Status == core.RollingForward, u.Status == core.RolledForward, u.Status == core.UpdateAborted:
+	case u == nil, u.Status == fsm.RollingForward, u.Status == fsm.RolledForward, u.Status == fsm.UpdateAborted:
 		return ""
 	case u != j.Update && (len(u.Steps) == 0 || time.Since(u.Steps[len(u.Steps)-1].At) > time.Hour):
 		return ""
@@ -38,20 +39,20 @@ func UpdateBadge(j *core.Job) string {
 	return UpdateStates[u.Status]
 }
 
-func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) {
+func summarizeInstances(j *fsm.Job, statuses []fsm.Status) (string, Severity) {
 	worst := SeverityOK
 	var runs, killed, killing, degraded, notReady bool
 	for _, status := range statuses {
 		worst = max(worst, SeverityOf(status))
-		runs = runs || status == core.TaskRunning
-		killed = killed || status == core.TaskKilled || status == StateStopped
-		killing = killing || status == core.TaskKilling
+		runs = runs || status == fsm.TaskRunning
+		killed = killed || status == fsm.TaskKilled || status == StateStopped
+		killing = killing || status == fsm.TaskKilling
 		degraded = degraded || status == StateDegraded
 		notReady = notReady || status == StateNotReady
 	}
 	serves := runs || degraded
 	switch {
-	case worst == SeverityFailing, j.FailingRun() != nil:
+	case worst == SeverityFailing, query.FailingRun(j) != nil:
 		return "FAILING", SeverityFailing
 	case notReady && !serves && j.Configs[j.Revision].Job.Service:
 		return "UNAVAILABLE", SeverityFailing
@@ -59,7 +60,7 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 		return string(StateDegraded), SeverityWaiting
 	case worst == SeverityWaiting:
 		return v1.TaskPending, SeverityWaiting
-	case j.Update != nil && j.Update.Status == core.RollingForward:
+	case j.Update != nil && j.Update.Status == fsm.RollingForward:
 		return "UPDATING", SeverityOK
 	case runs:
 		return v1.TaskRunning, SeverityOK
@@ -69,14 +70,14 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 		return v1.TaskStarting, SeverityOK
 	case j.Cron != nil && j.Cron.Suspended == "":
 		return "SCHEDULED", SeverityOK
-	case j.Cron != nil && j.Cron.Suspended == core.CronPaused:
+	case j.Cron != nil && j.Cron.Suspended == fsm.CronPaused:
 		return "SCHEDULE_PAUSED", SeverityOK
 	case killed, j.Size == 0:
 		return string(StateStopped), SeverityOK
 	case j.Cron != nil, j.Configs[j.Revision].Job.Service: // these never finish
 		return string(StateStopped), SeverityOK
-	case slices.Contains(statuses, core.StatusDiscarded):
-		return string(core.StatusDiscarded), SeverityOK
+	case slices.Contains(statuses, fsm.StatusDiscarded):
+		return string(fsm.StatusDiscarded), SeverityOK
 	}
 	return v1.TaskFinished, SeverityOK
 }
@@ -87,32 +88,32 @@ func summarizeInstances(j *core.Job, statuses []core.Status) (string, Severity) 
 // cause only the leader knows.
 //
 // During a rollback, the failure of the update comes first, because the instances no longer show it.
-func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, pending *core.Task) {
+func JobCause(s *fsm.State, j *fsm.Job, states []fsm.Status) (cause string, pending *fsm.Task) {
 	if failure := rollbackCause(j.Update); failure != "" {
 		return fmt.Sprintf("update to revision %d: %s", j.Update.Revision, failure), nil
 	}
-	worst := slices.IndexFunc(states, func(state core.Status) bool { return SeverityOf(state) == SeverityFailing })
+	worst := slices.IndexFunc(states, func(state fsm.Status) bool { return SeverityOf(state) == SeverityFailing })
 	if worst < 0 {
-		worst = slices.IndexFunc(states, func(state core.Status) bool { return state == StateDegraded || state == StateNotReady })
+		worst = slices.IndexFunc(states, func(state fsm.Status) bool { return state == StateDegraded || state == StateNotReady })
 	}
 	if worst >= 0 {
 		if budget := RestartBudget(s, j); budget != nil && budget.SharedCause != "" {
 			return health.Reword(budget.SharedCause), nil
 		}
-		return instanceCause(s, core.Slot{Job: j.Key, Instance: worst}), nil
+		return instanceCause(s, fsm.Slot{Job: j.Key, Instance: worst}), nil
 	}
 	if failing := describeFailingRun(j); failing != "" {
 		return failing, nil
 	}
-	if i := slices.Index(states, core.TaskPending); i >= 0 {
-		pending = s.Tasks[s.Instances[core.Slot{Job: j.Key, Instance: i}].Task]
+	if i := slices.Index(states, fsm.TaskPending); i >= 0 {
+		pending = s.Tasks[s.Instances[fsm.Slot{Job: j.Key, Instance: i}].Task]
 	} else if replacements := PendingReplacements(s, j); len(replacements) > 0 {
 		pending = replacements[0]
 	}
-	if u := LastUpdate(j); u != nil && u.Status != core.RolledForward {
+	if u := LastUpdate(j); u != nil && u.Status != fsm.RolledForward {
 		cause = updateNote(j, u)
 	}
-	if s.HasHolds(j) && !j.Update.IsRollingBack() {
+	if query.HasHolds(s, j) && !j.Update.IsRollingBack() {
 		cause += "; waiting for a host that could run it"
 	}
 	return cause, pending
@@ -121,25 +122,25 @@ func JobCause(s *core.State, j *core.Job, states []core.Status) (cause string, p
 // PendingReplacements returns the pending tasks of the instances whose old task is still running, as during
 // a hold or an overlap. State.Counts has only the pending task of such an instance, whereas InstanceStates
 // may have only the running one.
-func PendingReplacements(s *core.State, j *core.Job) (pending []*core.Task) {
-	if s.Counts(j.Key)[core.TaskPending] == 0 {
+func PendingReplacements(s *fsm.State, j *fsm.Job) (pending []*fsm.Task) {
+	if s.Counts(j.Key)[fsm.TaskPending] == 0 {
 		return nil
 	}
 	for i := range j.Size {
-		slot := core.Slot{Job: j.Key, Instance: i}
+		slot := fsm.Slot{Job: j.Key, Instance: i}
 		inst := s.Instances[slot]
 		if !inst.Overlap {
 			continue
 		}
 		newest, older := s.Tasks[inst.Task], s.Older(slot)
-		if newest != nil && newest.Status == core.TaskPending && older != nil && older.Status == core.TaskRunning {
+		if newest != nil && newest.Status == fsm.TaskPending && older != nil && older.Status == fsm.TaskRunning {
 			pending = append(pending, newest)
 		}
 	}
 	return pending
 }
 
-func instanceCause(s *core.State, slot core.Slot) string {
+func instanceCause(s *fsm.State, slot fsm.Slot) string {
 	t := TaskWithLog(s, s.Tasks[s.Instances[slot].Task])
 	step := ExplainingStep(t)
 	message := cmp.Or(step.Message, step.Reason)
@@ -151,7 +152,7 @@ func instanceCause(s *core.State, slot core.Slot) string {
 }
 
 // updateNote describes an update by its first failure, or else by its progress or outcome.
-func updateNote(j *core.Job, u *core.Update) string {
+func updateNote(j *fsm.Job, u *fsm.Update) string {
 	prefix := fmt.Sprintf("update to revision %d: ", u.Revision)
 	switch {
 	case len(u.Failures) > 0 && UpdateBadge(j) != "":
@@ -161,7 +162,7 @@ func updateNote(j *core.Job, u *core.Update) string {
 	}
 	note := prefix + strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(UpdateStates[u.Status], "UPDATE_"), "_", " "))
 	// The scheduler can roll back without a failure of an instance, as when it cannot reserve resources.
-	i := slices.IndexFunc(u.Steps, func(s core.UpdateStep) bool { return s.Status == core.RollingBack && s.By == "" && s.Message != "" })
+	i := slices.IndexFunc(u.Steps, func(s fsm.UpdateStep) bool { return s.Status == fsm.RollingBack && s.By == "" && s.Message != "" })
 	if i >= 0 && UpdateBadge(j) != "" {
 		note += ": " + wording.Reword(u.Steps[i].Message)
 	}
@@ -169,7 +170,7 @@ func updateNote(j *core.Job, u *core.Update) string {
 }
 
 // FormatUpdateProgress describes an active update: "2 of 6 updated, 1 in progress".
-func FormatUpdateProgress(u *core.Update) string {
+func FormatUpdateProgress(u *fsm.Update) string {
 	outcome := "updated"
 	if u.IsRollingBack() {
 		outcome = "rolled back"
@@ -186,7 +187,7 @@ func FormatUpdateProgress(u *core.Update) string {
 
 // LastUpdate returns the update in progress or else the most recent one, or nil if there is
 // none.
-func LastUpdate(j *core.Job) *core.Update {
+func LastUpdate(j *fsm.Job) *fsm.Update {
 	if j.Update == nil && len(j.RecentUpdates) > 0 {
 		return j.RecentUpdates[len(j.RecentUpdates)-1]
 	}

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/oneoff"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 )
@@ -21,7 +23,7 @@ func (s *Service) Jobs(p Principal, pattern string) (v1.Jobs, error) {
 	}
 	list := []v1.Job{}
 	staleness := s.store.Staleness()
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		for key, j := range state.Jobs {
 			if match(key) && (!j.IsOneOff() || strings.Contains(pattern, oneoff.Marker)) {
 				list = append(list, jobSummary(state, j, staleness))
@@ -33,7 +35,7 @@ func (s *Service) Jobs(p Principal, pattern string) (v1.Jobs, error) {
 }
 
 // jobSummary returns a job's entry in the job list.
-func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
+func jobSummary(s *fsm.State, j *fsm.Job, staleness store.Staleness) v1.Job {
 	config := &j.Configs[j.Revision].Job
 	summary := v1.Job{
 		Key: string(j.Key), Cluster: config.Cluster, Service: config.Service, Instances: j.Size,
@@ -49,7 +51,7 @@ func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 	summary.UpdateState = UpdateBadge(j)
 	summary.Cause, _ = JobCause(s, j, states)
 	summary.Stale = JobStale(s, j.Key, staleness)
-	if summary.Stale != nil { // older clients show these fields too
+	if summary.Stale != nil {
 		summary.Severity = int(max(severity, SeverityWaiting))
 		summary.Cause = strings.TrimSuffix(summary.Stale.String()+"; "+summary.Cause, "; ")
 	}
@@ -63,19 +65,19 @@ func jobSummary(s *core.State, j *core.Job, staleness store.Staleness) v1.Job {
 }
 
 // findJob returns a job, or nil if it does not exist.
-func findJob(st *store.Store, key core.Key) (j *core.Job) {
-	st.View(func(s *core.State) { j = s.Jobs[key] })
+func findJob(st *store.Store, key fsm.Key) (j *fsm.Job) {
+	st.View(func(s *fsm.State) { j = s.Jobs[key] })
 	return j
 }
 
 // jobNotFound returns the error for an unknown job, suggesting a similar name if there is one.
 // A follower refers to the leader instead, which may know a job that was just created.
-func (s *Service) jobNotFound(key core.Key) error {
+func (s *Service) jobNotFound(key fsm.Key) error {
 	if err := s.node.notLeaderError(); !s.node.IsLeader() && err.Leader.URL != "" {
 		return err
 	}
 	var names []string
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		for other := range state.Jobs {
 			names = append(names, string(other))
 		}
@@ -85,17 +87,17 @@ func (s *Service) jobNotFound(key core.Key) error {
 
 // jobView is a snapshot of a job with its instances and their newest tasks, which may be nil.
 type jobView struct {
-	*core.Job
+	*fsm.Job
 	summary   v1.Job
-	instances []*core.Instance
-	tasks     []*core.Task
+	instances []*fsm.Instance
+	tasks     []*fsm.Task
 	health    []v1.InstanceHealth
-	allTasks  []*core.Task // every retained task of the job
-	older     []*core.Task // by instance: see core.State.Older
-	serving   []*core.Task // by instance: see core.State.ServingTask
-	removed   []*core.Task // active tasks of instances that the job no longer has
+	allTasks  []*fsm.Task // every retained task of the job
+	older     []*fsm.Task // by instance: see fsm.State.Older
+	serving   []*fsm.Task // by instance: see fsm.State.ServingTask
+	removed   []*fsm.Task // active tasks of instances that the job no longer has
 	budget    *v1.RestartBudget
-	canaries  map[int]*core.Task
+	canaries  map[int]*fsm.Task
 	rollout   string           // see describeRollout
 	others    []v1.RevisionUse // see OtherRevisions
 	warning   string           // see SharedHostWarning
@@ -104,19 +106,19 @@ type jobView struct {
 }
 
 // viewJob authorizes the principal to read a job, and returns a snapshot of the job.
-func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
+func (s *Service) viewJob(p Principal, key fsm.Key) (*jobView, error) {
 	if err := p.Authorize(Read, key); err != nil {
 		return nil, err
 	}
 	var v *jobView
 	staleness := s.store.Staleness()
-	cursor := s.store.View(func(state *core.State) {
+	cursor := s.store.View(func(state *fsm.State) {
 		j := state.Jobs[key]
 		if j == nil {
 			return
 		}
 		v = &jobView{Job: j, summary: jobSummary(state, j, staleness), framework: state.Framework, allTasks: state.TasksOf(key), budget: RestartBudget(state, j)}
-		v.canaries = state.Canaries(j)
+		v.canaries = query.Canaries(state, j)
 		v.rollout = describeRollout(state, j)
 		v.others = OtherRevisions(state, j)
 		v.warning = SharedHostWarning(state, j)
@@ -127,7 +129,7 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 		}
 		now := time.Now()
 		for i := range j.Size {
-			slot := core.Slot{Job: key, Instance: i}
+			slot := fsm.Slot{Job: key, Instance: i}
 			inst := state.Instances[slot]
 			v.instances = append(v.instances, inst)
 			v.tasks = append(v.tasks, state.Tasks[inst.Task])
@@ -144,7 +146,7 @@ func (s *Service) viewJob(p Principal, key core.Key) (*jobView, error) {
 }
 
 // JobStatus returns the state of a job and of each of its instances.
-func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
+func (s *Service) JobStatus(p Principal, key fsm.Key) (v1.JobStatus, error) {
 	v, err := s.viewJob(p, key)
 	if err != nil {
 		return v1.JobStatus{}, err
@@ -160,7 +162,7 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 	if s.config.DNSName != nil {
 		out.DNSName = s.config.DNSName(key)
 	}
-	convert := func(t *core.Task) *v1.Task {
+	convert := func(t *fsm.Task) *v1.Task {
 		if t == nil {
 			return nil
 		}
@@ -177,7 +179,7 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 		})
 	}
 	s.addDropBackoffs(v, out.Each)
-	slices.SortFunc(v.removed, func(a, b *core.Task) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(v.removed, func(a, b *fsm.Task) int { return cmp.Compare(a.Number, b.Number) })
 	for _, t := range v.removed {
 		out.Removed = append(out.Removed, *convert(t))
 	}
@@ -187,7 +189,7 @@ func (s *Service) JobStatus(p Principal, key core.Key) (v1.JobStatus, error) {
 // addDropBackoffs gives a message to the pending tasks that are backing off after a drop. Only the leader
 // knows those, so it is consulted only if there may be any, and a follower omits the message.
 func (s *Service) addDropBackoffs(v *jobView, instances []v1.Instance) {
-	mayBackOff := v.summary.Tasks[v1.TaskPending] > 0 && slices.ContainsFunc(v.allTasks, (*core.Task).WasDropped)
+	mayBackOff := v.summary.Tasks[v1.TaskPending] > 0 && slices.ContainsFunc(v.allTasks, leader.WasDropped)
 	if !mayBackOff || s.config.Loop.WaitCauses == nil {
 		return
 	}
@@ -204,7 +206,7 @@ func (s *Service) addDropBackoffs(v *jobView, instances []v1.Instance) {
 
 // JobConfig returns the current configuration of a job, and the fields in it whose secrets are
 // hidden from the principal.
-func (s *Service) JobConfig(p Principal, key core.Key) (_ task.Job, hidden []string, _ error) {
+func (s *Service) JobConfig(p Principal, key fsm.Key) (_ task.Job, hidden []string, _ error) {
 	if err := p.Authorize(Read, key); err != nil {
 		return task.Job{}, nil, err
 	}
@@ -219,37 +221,40 @@ func (s *Service) JobConfig(p Principal, key core.Key) (_ task.Job, hidden []str
 
 // Diff compares a job file with the current configuration of the job. It also returns the fields
 // that were not compared, because their secrets are hidden from the principal.
-func (s *Service) Diff(p Principal, key core.Key, jobFile []byte) (_ v1.Diff, hidden []string, _ error) {
+func (s *Service) Diff(p Principal, key fsm.Key, jobFile []byte) (_ v1.Diff, hidden []string, _ error) {
 	if err := p.Authorize(Read, key); err != nil {
 		return v1.Diff{}, nil, err
 	}
-	e, err := s.parseJob(key, jobFile)
+	sub, err := s.parseJob(key, jobFile)
 	if err != nil {
 		return v1.Diff{}, nil, err
 	}
 	existing := findJob(s.store, key)
 	out := v1.Diff{Job: string(key), New: existing == nil, Lines: []string{}}
-	out.Warning = joinWarnings(scaleWarning(existing, e.Job), s.volumeChangeWarning(e.Job), s.placementWarning(e.Job))
-	out.Quota = s.quotaChange(e.Job)
+	out.Warning = joinWarnings(scaleWarning(existing, sub.job), s.volumeChangeWarning(sub.job), s.placementWarning(sub.job))
+	out.Quota = s.quotaChange(sub.job)
 	out.Version = versionOf(existing).String()
 	if existing == nil {
-		s.store.View(func(state *core.State) {
-			out.JobsLeft = new(max(0, s.config.RoleLimits.Jobs-len(jobsOfRole(state, e.Job.Role))))
+		s.store.View(func(state *fsm.State) {
+			out.JobsLeft = new(max(0, s.config.RoleLimits.Jobs-len(jobsOfRole(state, sub.job.Role))))
 		})
 	} else {
 		current := existing.CurrentJob()
 		if existing.Size == 0 && existing.Cron == nil && !current.Everywhere { // CurrentJob has the last file's count
 			current.Instances = 0
 		}
-		hidden = HideSecrets(p, &current, e.Job)
-		out.Lines = append(out.Lines, task.DiffJobs(current, *e.Job)...)
-		out.Scripts = DiffScripts(&current, e.Job)
-		out.Lines = append(out.Lines, s.diffRunning(p, key, e.Job)...)
-		out.MatchingRevisions = matchingRevisions(p, existing, e.Job)
+		hidden = HideSecrets(p, &current, sub.job, sub.sent)
+		desired := sub.comparedWith(current)
+		changes := CompareConfigs(p, current, *desired, sub.redaction(existing)).toDiff(key)
+		out.Lines = append(out.Lines, task.MarkNewDefaults(changes.Lines, task.DiffJobs(*sub.sent, *desired))...)
+		out.Scripts = changes.Scripts
+		running, othersMatch := s.diffRunning(p, key, desired)
+		out.Lines = append(out.Lines, running...)
+		out.KeepsTasks = othersMatch && fsm.SameTasks(&fsm.Config{Job: current}, s.NewConfig(*desired))
 		if u := existing.Update; u != nil {
 			target := existing.Configs[u.Revision].Job
 			HideSecrets(p, &target)
-			out.MatchesUpdate = new(!u.Partial && len(task.DiffJobs(target, *e.Job)) == 0)
+			out.MatchesUpdate = new(!u.Partial && len(task.DiffJobs(target, *desired)) == 0)
 		}
 	}
 	return redacted(p, key, out), hidden, nil

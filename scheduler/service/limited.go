@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 )
@@ -14,14 +14,14 @@ import (
 // checkPrivileges returns an error if an event would let a limited token start a task with more
 // privileges than its role's user has. That applies to a job in the event, and also to a stored
 // configuration, which an unlimited token may have submitted.
-func checkPrivileges(st *store.Store, p Principal, e *core.Event) error {
+func checkPrivileges(st *store.Store, p Principal, e *fsm.Event) error {
 	if !p.IsLimited() || onlyStops(e) {
 		return nil
 	}
 	if job := submittedJob(e); job != nil {
 		if problems := privilegedFields(job); len(problems) > 0 {
 			return errorf(PermissionDenied, "jobs[0]."+problems[0].Path.String(), "permission denied: %s, so job %s cannot use these settings:%s",
-				p.describeLimit(), core.KeyOf(job), listProblems(problems))
+				p.describeLimit(), fsm.KeyOf(job), listProblems(problems))
 		}
 	}
 	if v := findForeignVolume(st, e); v != nil {
@@ -43,18 +43,18 @@ func checkPrivileges(st *store.Store, p Principal, e *core.Event) error {
 
 // findForeignVolume returns a volume that an event would delete or give to a submitted job, and that
 // was last used by a user other than the job's role. It returns nil if there is none.
-func findForeignVolume(st *store.Store, e *core.Event) (found *core.Volume) {
+func findForeignVolume(st *store.Store, e *fsm.Event) (found *fsm.Volume) {
 	key := JobOf(e)
 	job := submittedJob(e)
-	isAffected := func(v *core.Volume) bool {
+	isAffected := func(v *fsm.Volume) bool {
 		if job == nil {
 			isRemoved := e.VolumeRemoved != nil && e.VolumeRemoved.Volume == v.ID
-			mayBeUsed := e.VolumeSelected != nil && v.State == core.VolumeReady
+			mayBeUsed := e.VolumeSelected != nil && v.State == fsm.VolumeReady
 			return isRemoved || mayBeUsed
 		}
-		return v.State == core.VolumeReady && slices.ContainsFunc(job.Task.Storage, func(s task.Storage) bool { return s.Name == v.Name })
+		return v.State == fsm.VolumeReady && slices.ContainsFunc(job.Task.Storage, func(s task.Storage) bool { return s.Name == v.Name })
 	}
-	st.View(func(s *core.State) {
+	st.View(func(s *fsm.State) {
 		for _, v := range s.Volumes {
 			if !v.OtherUser || v.Job != key || !isAffected(v) {
 				continue
@@ -68,27 +68,27 @@ func findForeignVolume(st *store.Store, e *core.Event) (found *core.Volume) {
 }
 
 // onlyStops reports whether an event is known to start no task.
-func onlyStops(e *core.Event) bool {
+func onlyStops(e *fsm.Event) bool {
 	switch {
 	case e.UpdateControlled != nil:
-		return e.UpdateControlled.Action == core.Pause || e.UpdateControlled.Action == core.Abort
+		return e.UpdateControlled.Action == fsm.Pause || e.UpdateControlled.Action == fsm.Abort
 	case e.CronControlled != nil:
-		return e.CronControlled.Action == core.CronPause
+		return e.CronControlled.Action == fsm.CronPause
 	}
 	return e.Killed != nil || e.Removed != nil || e.RestartCanceled != nil || e.DeploymentFinished != nil
 }
 
 // configsInUse returns the configurations from which a job could start a task, oldest first: the
 // current one, its instances' revisions, and the sources and target of its update.
-func configsInUse(st *store.Store, key core.Key) (configs []*core.Config) {
-	st.View(func(s *core.State) {
+func configsInUse(st *store.Store, key fsm.Key) (configs []*fsm.Config) {
+	st.View(func(s *fsm.State) {
 		j := s.Jobs[key]
 		if j == nil {
 			return
 		}
 		revisions := map[int]bool{j.Revision: true}
 		for i := range j.Size {
-			revisions[s.Instances[core.Slot{Job: key, Instance: i}].Revision] = true
+			revisions[s.Instances[fsm.Slot{Job: key, Instance: i}].Revision] = true
 		}
 		if u := j.Update; u != nil {
 			revisions[u.Revision] = true

@@ -32,9 +32,9 @@ var allowedFields = map[string]string{
 	"InstanceLimit": `value percent`,
 
 	"Task": `name processes constraints resources max_failures max_concurrency finalization_wait isolation oom disk_action keep_logs check
-		lifecycle announce notify ports storage artifacts files`,
+		lifecycle announce notify ports storage artifacts files allow_users behaviors`,
 	"Process": `name cmdline argv max_failures daemon ephemeral final min_duration backoff logger stderr max_runtime env resources
-		after ready_timeout stop_signal stop_to stop_timeout leave pid1 checks pre_stop`,
+		after ready_timeout stop_signal stop_to stop_timeout leave pid1 stay_up checks pre_stop`,
 	"Attributes": `umask cwd`, // the directory is entered as the process's user
 	"Rlimit":     `soft hard`, // see the rule for rlimits
 	"Constraint": `order`,

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 )
@@ -41,7 +41,7 @@ func TestEveryJobFieldIsClassified(t *testing.T) {
 		case reflect.Struct:
 			for f := range typ.Fields() {
 				name := typ.Name() + "." + jsonName(f)
-				if _, classified := ruleFor(typ, jsonName(f)); !classified && !f.Anonymous {
+				if _, classified := ruleFor(typ, jsonName(f)); !classified && !f.Anonymous && jsonName(f) != "-" {
 					t.Errorf("%s is not classified for tokens that are limited to roles; see limited_fields.go", name)
 				}
 				visited := found[name]
@@ -163,21 +163,21 @@ func TestLimitedTokenCannotReusePrivilegedConfig(t *testing.T) {
 		}
 	}
 	allow, reject := expect(true), expect(false)
-	const db, backup core.Key = "www/prod/db", "www/prod/backup"
+	const db, backup fsm.Key = "www/prod/db", "www/prod/backup"
 	plain := jobWith("db", "instances: 2,", "", "")
 
 	allow(s.Create(ctx, caller(Deploy), jobWith("db", "instances: 2,", "user: root,", "")))
 	reject(s.Scale(ctx, ci, db, v1.Scale{Instances: 3}))
 	reject(s.Restart(ctx, ci, db, v1.Restart{}))
-	_, err := s.Propose(ctx, caller(Deploy), core.Event{Restarted: &core.Restarted{Job: db, Paced: true}})
+	_, err := s.Propose(ctx, caller(Deploy), fsm.Event{Restarted: &fsm.Restarted{Job: db, FollowsHealth: true}})
 	allow(v1.Done{}, err)
 	allow(s.CancelRestart(ctx, ci, db, v1.Reason{}))
 	reject(s.Update(ctx, ci, db, UpdateRequest{JobFile: plain})) // a failure would roll it back
 
 	allow(s.Update(ctx, caller(Deploy), db, UpdateRequest{JobFile: plain}))
-	reject(s.ControlUpdate(ctx, ci, core.UpdateControlled{Job: db, Action: core.Rollback}))
-	allow(s.ControlUpdate(ctx, ci, core.UpdateControlled{Job: db, Action: core.Pause}))
-	allow(s.ControlUpdate(ctx, ci, core.UpdateControlled{Job: db, Action: core.Abort}))
+	reject(s.ControlUpdate(ctx, ci, fsm.UpdateControlled{Job: db, Action: fsm.Rollback}))
+	allow(s.ControlUpdate(ctx, ci, fsm.UpdateControlled{Job: db, Action: fsm.Pause}))
+	allow(s.ControlUpdate(ctx, ci, fsm.UpdateControlled{Job: db, Action: fsm.Abort}))
 	reject(s.Restart(ctx, ci, db, v1.Restart{})) // instance 1 has the old revision
 
 	allow(s.Kill(ctx, ci, db, v1.Kill{}))
@@ -186,18 +186,18 @@ func TestLimitedTokenCannotReusePrivilegedConfig(t *testing.T) {
 	allow(s.Restart(ctx, ci, db, v1.Restart{}))
 
 	allow(s.Create(ctx, caller(Deploy), jobWith("backup", "cron_schedule: '0 3 * * *',", "user: root,", "")))
-	reject(s.ControlCron(ctx, ci, core.CronControlled{Job: backup, Action: core.CronStart}))
-	allow(s.ControlCron(ctx, ci, core.CronControlled{Job: backup, Action: core.CronPause}))
-	reject(s.ControlCron(ctx, ci, core.CronControlled{Job: backup, Action: core.CronResume}))
+	reject(s.ControlCron(ctx, ci, fsm.CronControlled{Job: backup, Action: fsm.CronStart}))
+	allow(s.ControlCron(ctx, ci, fsm.CronControlled{Job: backup, Action: fsm.CronPause}))
+	reject(s.ControlCron(ctx, ci, fsm.CronControlled{Job: backup, Action: fsm.CronResume}))
 }
 
 func TestEventHidesSecretsOfOtherJobs(t *testing.T) {
-	failed := func(key core.Key, password string) *core.Task {
-		return &core.Task{Job: key, Events: []core.Step{{Status: core.TaskFailed, Message: "postgres://u:" + password + "@db/shop"}}}
+	failed := func(key fsm.Key, password string) *fsm.Task {
+		return &fsm.Task{Job: key, Events: []fsm.Step{{Status: fsm.TaskFailed, Message: "postgres://u:" + password + "@db/shop"}}}
 	}
-	applied := store.AppliedEvent{Event: core.Event{Killed: &core.Killed{Job: webKey}}}
-	applied.Tasks = []*core.Task{failed(webKey, "mine"), failed("api/prod/api", "theirs")}
-	applied.Changes = []core.Change{{Job: "api/prod/api", Message: "postgres://u:theirs@db/shop"}}
+	applied := store.AppliedEvent{Event: fsm.Event{Killed: &fsm.Killed{Job: webKey}}}
+	applied.Tasks = []*fsm.Task{failed(webKey, "mine"), failed("api/prod/api", "theirs")}
+	applied.Changes = []fsm.Change{{Job: "api/prod/api", Message: "postgres://u:theirs@db/shop"}}
 	sub := Subscription{service: &Service{}, principal: limitedCaller("www").Principal}
 	if got := fmt.Sprintf("%+v", sub.convertEvent(&applied)); !strings.Contains(got, "mine") || strings.Contains(got, "theirs") {
 		t.Errorf("want only the secrets of role www in %s", got)
@@ -218,10 +218,10 @@ func TestLimitedTokenCannotTakeVolumeOfAnotherUser(t *testing.T) {
 		t.Helper()
 		must(s.Create(ctx, caller(Deploy), webFileWith("", taskFields)))
 		var id string
-		s.store.View(func(state *core.State) { id = state.Instances[core.Slot{Job: webKey}].Task })
-		must(s.store.Propose(ctx, core.Event{At: time.Now(), Assigned: &core.Assigned{Task: id, Agent: "a1", Host: "h1", Volumes: []string{"v1"}}}))
+		s.store.View(func(state *fsm.State) { id = state.Instances[fsm.Slot{Job: webKey}].Task })
+		must(s.store.Propose(ctx, fsm.Event{At: time.Now(), Assigned: &fsm.Assigned{Task: id, Agent: "a1", Host: "h1", Volumes: []string{"v1"}}}))
 		must(s.Kill(ctx, ci, webKey, v1.Kill{}))
-		must(s.store.Propose(ctx, core.Event{At: time.Now(), Reported: &core.Reported{Task: id, Agent: "a1", Status: core.TaskKilled}}))
+		must(s.store.Propose(ctx, fsm.Event{At: time.Now(), Reported: &fsm.Reported{Task: id, Agent: "a1", Status: fsm.TaskKilled}}))
 		must(s.Remove(ctx, ci, webKey, ""))
 	}
 	plain := webFileWith("", dataStorage)

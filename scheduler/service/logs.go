@@ -4,8 +4,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -18,7 +18,7 @@ var ErrNoObservers error = errorf(Conflict, "", "access to the agents' observers
 
 // Logs returns the merged logs of a job's tasks. Logs can contain secrets, so this requires the
 // deploy role. Any node can serve them.
-func (s *Service) Logs(p Principal, key core.Key, q v1.LogQuery) (*joblogs.Stream, error) {
+func (s *Service) Logs(p Principal, key fsm.Key, q v1.LogQuery) (*joblogs.Stream, error) {
 	if err := p.Authorize(Deploy, key); err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func (s *Service) Logs(p Principal, key core.Key, q v1.LogQuery) (*joblogs.Strea
 	if s.logRelay == nil {
 		return nil, ErrNoObservers
 	}
-	stream, err := s.logRelay.Open(func(fn func(*core.State)) { s.store.View(fn) }, key, q)
+	stream, err := s.logRelay.Open(func(fn func(*fsm.State)) { s.store.View(fn) }, key, q)
 	switch {
 	case errors.Is(err, joblogs.ErrNoTasks) && q.Task != "":
 		return nil, errorf(NotFound, "task", `job %s has no task %s that was started; see "dewar job history %[1]s"`, key, task.Quote(q.Task))
@@ -41,7 +41,7 @@ func (s *Service) Logs(p Principal, key core.Key, q v1.LogQuery) (*joblogs.Strea
 		return nil, errorf(NotFound, "previous", "no selected instance of job %s has a previous task", key)
 	case errors.Is(err, joblogs.ErrNoTasks):
 		return nil, errorf(Conflict, "", `no selected instance of job %s has started yet; "dewar job why %s" explains why`, key, key)
-	case errors.Is(err, joblogs.ErrCursorAhead):
+	case errors.Is(err, joblogs.ErrCursorAhead), errors.Is(err, joblogs.ErrBusy):
 		return nil, wrapError(Unavailable, err)
 	case err != nil:
 		return nil, errorf(Invalid, "cursor", "%v", err)
@@ -69,10 +69,10 @@ func validateLogQuery(q v1.LogQuery) error {
 }
 
 // checkLogSelection returns an error unless the job, instances and processes of a query exist.
-func (s *Service) checkLogSelection(key core.Key, q v1.LogQuery) error {
-	var j *core.Job
+func (s *Service) checkLogSelection(key fsm.Key, q v1.LogQuery) error {
+	var j *fsm.Job
 	hasTasks := map[int]bool{} // tasks of an instance that was removed by scaling are retained for a while
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		j = state.Jobs[key]
 		for _, t := range state.TasksOf(key) {
 			hasTasks[t.Instance] = true
@@ -97,7 +97,7 @@ func (s *Service) checkLogSelection(key core.Key, q v1.LogQuery) error {
 }
 
 // ProcessNames returns the sorted names of the processes in all retained revisions of a job.
-func ProcessNames(j *core.Job) []string {
+func ProcessNames(j *fsm.Job) []string {
 	var names []string
 	for _, config := range j.Configs {
 		for i := range config.Job.Task.Processes {

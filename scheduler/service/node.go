@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/mtls"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -138,4 +138,4 @@ func (n *Node) Disk() *store.Disk { return n.store.Disk() }
 func (n *Node) Certificate() *mtls.Status { return n.store.Certificate() }
 
 // cursor returns the cursor of the last applied event.
-func (n *Node) cursor() uint64 { return n.store.View(func(*core.State) {}) }
+func (n *Node) cursor() uint64 { return n.store.View(func(*fsm.State) {}) }

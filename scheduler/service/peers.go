@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -36,7 +36,7 @@ func (s *Service) RemovePeer(ctx context.Context, c Caller, id string) (v1.Clust
 		return v1.Cluster{}, err
 	}
 	if request != "" {
-		event := core.Event{At: time.Now(), By: c.Name, Woken: &core.Woken{}}
+		event := fsm.Event{At: time.Now(), By: c.Name, Woken: &fsm.Woken{}}
 		isMember := slices.ContainsFunc(s.store.Peers(ctx), func(p store.Peer) bool { return p.ID == id })
 		if isMember {
 			event.Request = request
@@ -45,7 +45,7 @@ func (s *Service) RemovePeer(ctx context.Context, c Caller, id string) (v1.Clust
 			return v1.Cluster{}, s.node.classify(err)
 		}
 		recorded := false
-		s.store.View(func(state *core.State) { _, recorded = state.Requests[request] })
+		s.store.View(func(state *fsm.State) { _, recorded = state.Requests[request] })
 		if recorded && !isMember {
 			return s.Cluster(ctx, c.Principal)
 		}

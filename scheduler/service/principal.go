@@ -1,12 +1,13 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -26,14 +27,14 @@ var roleNames = []string{"nobody", v1.RoleRead, v1.RoleDeploy, v1.RoleAdmin}
 func (r Role) String() string { return roleNames[r] }
 
 // NoJob is the job key of an operation that is not about a single job.
-const NoJob core.Key = ""
+const NoJob fsm.Key = ""
 
 // Principal is the client on whose behalf an operation runs. The zero value may do nothing.
 type Principal struct {
 	Name          string // recorded with each change
 	Role          Role
 	Authenticated bool // the client presented a valid token
-	AuthDisabled  bool // there is no token file, so Name is unverified
+	AuthDisabled  bool // the scheduler requires no token, so Name is unverified
 
 	// JobRoles limits the principal to the jobs of these roles. For other jobs, and for NoJob, it
 	// has at most the Read role. Empty means no limit. See also checkPrivileges.
@@ -51,7 +52,7 @@ func (p Principal) describeLimit() string {
 
 // Authorize returns an error unless the principal has the required role for a job. All access
 // decisions of the scheduler are made here.
-func (p Principal) Authorize(required Role, job core.Key) error {
+func (p Principal) Authorize(required Role, job fsm.Key) error {
 	if err := p.authorizeRole(required, job); err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (p Principal) Authorize(required Role, job core.Key) error {
 func (p Principal) AuthorizeAny(required Role) error { return p.authorizeRole(required, NoJob) }
 
 // authorizeRole is Authorize without the limit to job roles.
-func (p Principal) authorizeRole(required Role, job core.Key) error {
+func (p Principal) authorizeRole(required Role, job fsm.Key) error {
 	if p.Role >= required {
 		return nil
 	}
@@ -87,7 +88,7 @@ func (p Principal) authorizeRole(required Role, job core.Key) error {
 }
 
 // Can reports whether Authorize would succeed.
-func (p Principal) Can(required Role, job core.Key) bool { return p.Authorize(required, job) == nil }
+func (p Principal) Can(required Role, job fsm.Key) bool { return p.Authorize(required, job) == nil }
 
 // WithName returns the principal with a name that the client has chosen, if authentication is
 // disabled. Otherwise the name comes from the token file, and p is returned unchanged.
@@ -100,8 +101,9 @@ func (p Principal) WithName(name string) Principal {
 
 // Authenticate returns the principal for a token. An empty or unknown token yields the anonymous
 // principal of the token file, by default with the role Nobody. If authentication is disabled,
-// every client is an administrator with the name that it claims. The only error is a token file
-// that cannot be loaded; the details are logged, and hidden from the client.
+// every client is an administrator with the name that it claims. So is a client with the admin token,
+// which all administrators of a host share. The only error is a token file that cannot be loaded; the
+// details are logged, and hidden from the client.
 func (s *Service) Authenticate(token, claimedName string) (Principal, error) {
 	if s.tokens == nil {
 		return Principal{Role: Admin, AuthDisabled: true}.WithName(claimedName), nil
@@ -111,7 +113,11 @@ func (s *Service) Authenticate(token, claimedName string) (Principal, error) {
 		s.config.Log.Error(err.Error())
 		return Principal{}, errorf(Internal, "", "cannot verify tokens: the token file cannot be read; see the scheduler's log")
 	}
-	return table.authenticate(token), nil
+	p := table.authenticate(token)
+	if p.Authenticated && s.config.Tokens == "" {
+		p.Name = cmp.Or(sanitizeName(claimedName), p.Name)
+	}
+	return p, nil
 }
 
 // Identity describes the principal to itself.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -15,14 +15,14 @@ const withStorage = oneCPU + ", " + dataStorage
 
 func (f roleFixture) setQuota(cpu float64, disk task.Size) {
 	f.Helper()
-	f.mustDo(core.Event{QuotaSet: &core.QuotaSet{Role: "team", Quota: core.Quota{CPU: &cpu, Disk: &disk}}})
+	f.mustDo(fsm.Event{QuotaSet: &fsm.QuotaSet{Role: "team", Quota: fsm.Quota{CPU: &cpu, Disk: &disk}}})
 }
 
 // addVolume records a volume "data" of instance 0 of a job on the agent a1.
 func (f roleFixture) addVolume(name string) {
 	f.Helper()
-	v := core.Volume{ID: name + "-volume", Job: teamKey(name), Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
-	_, err := f.store.Propose(f.T.Context(), core.Event{At: time.Now(), VolumeSeen: &core.VolumeSeen{Job: v.Job, Volume: v}})
+	v := fsm.Volume{ID: name + "-volume", Job: teamKey(name), Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
+	_, err := f.store.Propose(f.T.Context(), fsm.Event{At: time.Now(), VolumeSeen: &fsm.VolumeSeen{Job: v.Job, Volume: v}})
 	f.must(err)
 }
 
@@ -56,7 +56,7 @@ func TestReservationsCountTowardQuota(t *testing.T) {
 	f.wantUsage("3 CPUs and 2GB, reserved 2 CPUs and 2GB")
 
 	for _, name := range []string{"db", "preferred-db"} {
-		f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey(name)}})
+		f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey(name)}})
 	}
 	f.wantUsage("3 CPUs and 2GB, reserved 2 CPUs and 2GB")
 	for _, err := range []error{
@@ -70,9 +70,9 @@ func TestReservationsCountTowardQuota(t *testing.T) {
 		wantError(t, err, "quota exceeded")
 	}
 
-	f.mustDo(core.Event{Removed: &core.Removed{Job: teamKey("db")}})
+	f.mustDo(fsm.Event{Removed: &fsm.Removed{Job: teamKey("db")}})
 	f.wantUsage("2 CPUs and 2GB, reserved 1 CPUs and 2GB")
-	f.mustDo(core.Event{VolumeRemoved: &core.VolumeRemoved{Job: teamKey("db"), Volume: "db-volume"}})
+	f.mustDo(fsm.Event{VolumeRemoved: &fsm.VolumeRemoved{Job: teamKey("db"), Volume: "db-volume"}})
 	f.wantUsage("2 CPUs and 1GB, reserved 1 CPUs and 1GB")
 }
 
@@ -83,15 +83,15 @@ func TestRoleBeyondItsQuotaKeepsWorking(t *testing.T) {
 	f.addVolume("db")
 	f.setQuota(0.5, 1<<20)
 
-	f.mustDo(core.Event{Restarted: &core.Restarted{Job: teamKey("db")}})
-	f.mustDo(core.Event{VolumeRemoved: &core.VolumeRemoved{Job: teamKey("db"), Volume: "db-volume", Abandon: true}})
+	f.mustDo(fsm.Event{Restarted: &fsm.Restarted{Job: teamKey("db")}})
+	f.mustDo(fsm.Event{VolumeRemoved: &fsm.VolumeRemoved{Job: teamKey("db"), Volume: "db-volume", Abandon: true}})
 	f.must(f.scale("db", 2))
-	f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey("db")}})
+	f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey("db")}})
 	f.must(f.create("db", "instances: 2", withStorage))
 	f.must(f.create("preemptible", "instances: 9", oneCPU))
 	wantError(t, f.scale("db", 3), "quota exceeded")
 	f.must(f.update("db", "instances: 2", withStorage+", env: {VERSION: 2}"))
-	f.mustDo(core.Event{UpdateControlled: &core.UpdateControlled{Job: teamKey("db"), Action: core.Rollback}})
+	f.mustDo(fsm.Event{UpdateControlled: &fsm.UpdateControlled{Job: teamKey("db"), Action: fsm.Rollback}})
 }
 
 func TestOverflowingResourcesAreRejected(t *testing.T) {

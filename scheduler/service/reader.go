@@ -3,7 +3,10 @@ package service
 import (
 	"context"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -13,7 +16,7 @@ import (
 type Reader struct {
 	node    *Node
 	loop    Loop
-	dnsName func(core.Key) string // may be nil
+	dnsName func(fsm.Key) string // may be nil
 }
 
 // NewReader returns a Reader if the principal may read all jobs.
@@ -26,13 +29,13 @@ func (s *Service) NewReader(p Principal) (*Reader, error) {
 
 // View calls fn with the state, which fn must not modify, and returns the state's cursor. The
 // log is blocked until fn returns.
-func (r *Reader) View(fn func(*core.State)) (cursor uint64) { return r.node.store.View(fn) }
+func (r *Reader) View(fn func(*fsm.State)) (cursor uint64) { return r.node.store.View(fn) }
 
 // RecentEvents returns the retained events, oldest first.
 func (r *Reader) RecentEvents() []store.AppliedEvent { return r.node.store.Recent() }
 
 // DNSName returns the domain name of a job, or "" if it has none.
-func (r *Reader) DNSName(key core.Key) string {
+func (r *Reader) DNSName(key fsm.Key) string {
 	if r.dnsName == nil {
 		return ""
 	}
@@ -52,7 +55,7 @@ func (r *Reader) Offers(ctx context.Context) ([]place.Offer, error) {
 }
 
 // Vetoes explains why a pending task cannot be placed. The only error is a *NotLeaderError.
-func (r *Reader) Vetoes(ctx context.Context, t *core.Task) (place.Vetoes, error) {
+func (r *Reader) Vetoes(ctx context.Context, t *fsm.Task) (place.Vetoes, error) {
 	if r.loop.Vetoes == nil {
 		return place.Vetoes{}, nil
 	}
@@ -68,6 +71,15 @@ func (r *Reader) FreeCapacity() []place.Free {
 	return r.loop.Free()
 }
 
+// Agents is like Service.Agents.
+func (r *Reader) Agents() []v1.Agent { return listAgents(r.node, r.loop) }
+
+// Placed returns query.Placed.
+func (r *Reader) Placed() (placed v1.Capacity) {
+	r.View(func(state *fsm.State) { placed = convertAmount(query.Placed(state)) })
+	return placed
+}
+
 // KnownAgents returns the agents that have made offers, including idle and lost ones, sorted by
 // host. It returns nil on a follower.
-func (r *Reader) KnownAgents() []core.KnownAgent { return r.loop.knownAgents() }
+func (r *Reader) KnownAgents() []leader.KnownAgent { return r.loop.knownAgents() }

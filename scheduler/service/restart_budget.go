@@ -5,21 +5,23 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // RestartBudget returns the use of a job's restart budget, or nil if the job has none.
-func RestartBudget(s *core.State, j *core.Job) *v1.RestartBudget {
-	if !j.HasRestartBudget() {
+func RestartBudget(s *fsm.State, j *fsm.Job) *v1.RestartBudget {
+	if !query.HasRestartBudget(j) {
 		return nil
 	}
 	q := s.RestartQueue(j)
-	if len(q.Holders)+len(q.Waiting) == 0 && j.Configs[j.Revision].Job.RestartBudget == nil {
+	if len(q.Grantees)+len(q.Waiting) == 0 && j.Configs[j.Revision].Job.RestartBudget == nil {
 		return nil
 	}
 	b := &v1.RestartBudget{MaxUnavailable: q.MaxUnavailable, Holders: []v1.HealthRestart{}, Waiting: []v1.HealthRestart{}, SharedCause: q.SharedCause}
-	for _, t := range q.Holders {
+	for _, t := range q.Grantees {
 		b.Holders = append(b.Holders, convertHolder(t))
 	}
 	for _, t := range q.Waiting {
@@ -28,18 +30,18 @@ func RestartBudget(s *core.State, j *core.Job) *v1.RestartBudget {
 	return b
 }
 
-func convertRequest(t *core.Task, state string) v1.HealthRestart {
+func convertRequest(t *fsm.Task, state string) v1.HealthRestart {
 	request := t.Health.Restart.Request()
-	return v1.HealthRestart{Instance: t.Instance, Task: t.ID, State: state, Since: t.Healing.Wait.Since, Process: request.Process, Check: request.Check, Listed: t.Listed()}
+	return v1.HealthRestart{Instance: t.Instance, Task: t.ID, State: state, Since: t.Restart.Wait.Since, Process: request.Process, Check: request.Check, Listed: t.Listed()}
 }
 
-func convertHolder(t *core.Task) v1.HealthRestart {
-	hold := t.Healing.Hold
-	if hold.Since.IsZero() {
+func convertHolder(t *fsm.Task) v1.HealthRestart {
+	grant := t.Restart.UsedGrant
+	if grant.Since.IsZero() {
 		return convertRequest(t, v1.RestartGranted)
 	}
-	r := v1.HealthRestart{Instance: t.Instance, Task: t.ID, State: v1.RestartBegun, Since: hold.Since, Process: hold.Process, Check: hold.Check, Listed: t.Listed()}
-	if hold.TimedOut {
+	r := v1.HealthRestart{Instance: t.Instance, Task: t.ID, State: v1.RestartBegun, Since: grant.Since, Process: grant.Process, Check: grant.Check, Listed: t.Listed()}
+	if grant.TimedOut {
 		r.State = v1.RestartTimedOut
 	}
 	return r
@@ -47,7 +49,7 @@ func convertHolder(t *core.Task) v1.HealthRestart {
 
 // restartCauses explains, by instance, what the restart budget means for it. b may be nil. The
 // result has durations only if now is not zero, because they keep instances from being grouped.
-func restartCauses(key core.Key, b *v1.RestartBudget, now time.Time) map[int]v1.Cause {
+func restartCauses(key fsm.Key, b *v1.RestartBudget, now time.Time) map[int]v1.Cause {
 	if b == nil {
 		return nil
 	}
@@ -63,14 +65,14 @@ func restartCauses(key core.Key, b *v1.RestartBudget, now time.Time) map[int]v1.
 			if r.Listed {
 				listing = "still listed"
 			}
-			causes[r.Instance] = withCommand(core.Causef(v1.CauseBudgetWaiting, "check %s fails; waiting%s for permission to restart (restart_budget); %s", r.Check, elapsed, listing),
-				core.Advise("job restart", core.Slot{Job: key, Instance: r.Instance}))
+			causes[r.Instance] = withCommand(leader.Causef(v1.CauseBudgetWaiting, "check %s fails; waiting%s for permission to restart (restart_budget); %s", r.Check, elapsed, listing),
+				leader.Advise("job restart", fsm.Slot{Job: key, Instance: r.Instance}))
 		case v1.RestartGranted:
-			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "check %s fails; the permission to restart is on its way to the executor", r.Check)
+			causes[r.Instance] = leader.Causef(v1.CauseBudgetHeld, "check %s fails; the permission to restart is on its way to the executor", r.Check)
 		case v1.RestartTimedOut:
-			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "check %s failed, and the executor restarted without permission (restart_budget.timeout); holding the restart budget%s", r.Check, elapsed)
+			causes[r.Instance] = leader.Causef(v1.CauseBudgetHeld, "check %s failed, and the executor restarted without permission (restart_budget.timeout); holding the restart budget%s", r.Check, elapsed)
 		default:
-			causes[r.Instance] = core.Causef(v1.CauseBudgetHeld, "restarted because check %s failed; holding the restart budget%s until it has recovered", r.Check, elapsed)
+			causes[r.Instance] = leader.Causef(v1.CauseBudgetHeld, "restarted because check %s failed; holding the restart budget%s until it has recovered", r.Check, elapsed)
 		}
 	}
 	return causes

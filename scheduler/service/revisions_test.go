@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-const reportKey core.Key = "www/prod/report"
+const reportKey fsm.Key = "www/prod/report"
 
 // scheduleReport updates a cron job, whose revisions are complete at once, to each command in turn.
 func scheduleReport(t *testing.T, s *Service, commands ...string) {
@@ -91,8 +91,8 @@ func TestRevertKeepsSizeOfStorage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	volume := core.Volume{ID: "v1", Job: reportKey, Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
-	if _, err := s.store.Propose(t.Context(), core.Event{At: time.Now(), VolumeSeen: &core.VolumeSeen{Job: reportKey, Volume: volume}}); err != nil {
+	volume := fsm.Volume{ID: "v1", Job: reportKey, Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
+	if _, err := s.store.Propose(t.Context(), fsm.Event{At: time.Now(), VolumeSeen: &fsm.VolumeSeen{Job: reportKey, Volume: volume}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Revert(t.Context(), caller(Deploy), reportKey, v1.Revert{}); err != nil {

@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/task"
 )
 
 // RoleLimits bound what one job role can make the scheduler store. Stopped jobs count until they are
-// removed, expire or become dormant.
+// removed, or their tasks expire.
 type RoleLimits struct {
 	Instances  int
 	Jobs       int
@@ -25,7 +26,7 @@ func DefaultRoleLimits() RoleLimits {
 // admit rejects an event by which a role would grow beyond its limits or its quota. Otherwise the
 // caller must call release when the event has been applied. Until then, other such events of the
 // role wait, so that each is checked against the effect of those before it.
-func (s *Service) admit(ctx context.Context, e *core.Event) (release func(), err error) {
+func (s *Service) admit(ctx context.Context, e *fsm.Event) (release func(), err error) {
 	if submittedJob(e) == nil && e.Scaled == nil && e.Restarted == nil && e.CronControlled == nil {
 		return func() {}, nil
 	}
@@ -42,19 +43,19 @@ func (s *Service) admit(ctx context.Context, e *core.Event) (release func(), err
 }
 
 // checkGrowth is the check of admit.
-func (s *Service) checkGrowth(e *core.Event) error {
+func (s *Service) checkGrowth(e *fsm.Event) error {
 	role, _, _ := JobOf(e).Parts()
-	var growth core.Growth
-	var rejection *core.RejectedError
-	var jobs []*core.Job
+	var growth query.Growth
+	var rejection *fsm.RejectedError
+	var jobs []*fsm.Job
 	grows := false
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		if _, isRetry := state.Requests[e.Request]; isRetry {
 			return
 		}
-		growth, grows = state.GrowthOf(e)
+		growth, grows = query.GrowthOf(state, e)
 		if grows {
-			rejection = state.CheckReservations(growth)
+			rejection = query.CheckReservations(state, growth)
 			jobs = jobsOfRole(state, role)
 		}
 	})
@@ -71,10 +72,10 @@ func (s *Service) checkGrowth(e *core.Event) error {
 }
 
 // jobsOfRole returns the jobs that count toward the limits of a role.
-func jobsOfRole(state *core.State, role string) (jobs []*core.Job) {
+func jobsOfRole(state *fsm.State, role string) (jobs []*fsm.Job) {
 	prefix := role + "/"
 	for key, job := range state.Jobs {
-		if strings.HasPrefix(string(key), prefix) && !state.IsDormant(job) {
+		if strings.HasPrefix(string(key), prefix) && !state.IsExpired(job) {
 			jobs = append(jobs, job)
 		}
 	}
@@ -82,7 +83,7 @@ func jobsOfRole(state *core.State, role string) (jobs []*core.Job) {
 }
 
 // checkRoleLimits rejects a growth that adds to an amount which would then exceed its limit.
-func (s *Service) checkRoleLimits(role string, jobs []*core.Job, growth core.Growth) error {
+func (s *Service) checkRoleLimits(role string, jobs []*fsm.Job, growth query.Growth) error {
 	sizes := s.measureConfigs(role, jobs)
 	var used RoleLimits
 	more := RoleLimits{Instances: growth.Instances(), Jobs: 1, ConfigSize: configSize(growth.Config)}
@@ -92,11 +93,11 @@ func (s *Service) checkRoleLimits(role string, jobs []*core.Job, growth core.Gro
 			size = max(size, sizes[c])
 		}
 		used.Jobs++
-		used.Instances += job.PlannedSize()
+		used.Instances += query.PlannedSize(job)
 		used.ConfigSize += size
 		if job.Key == growth.Key {
 			more.Jobs--
-			more.Instances -= job.PlannedSize()
+			more.Instances -= query.PlannedSize(job)
 			more.ConfigSize -= size
 		}
 	}
@@ -115,19 +116,19 @@ func (s *Service) checkRoleLimits(role string, jobs []*core.Job, growth core.Gro
 }
 
 // currentConfigs returns the current configuration of a job, and the target of its update.
-func currentConfigs(job *core.Job) []*core.Config {
+func currentConfigs(job *fsm.Job) []*fsm.Config {
 	if job.Update == nil {
-		return []*core.Config{job.Configs[job.Revision]}
+		return []*fsm.Config{job.Configs[job.Revision]}
 	}
-	return []*core.Config{job.Configs[job.Revision], job.Configs[job.Update.Revision]}
+	return []*fsm.Config{job.Configs[job.Revision], job.Configs[job.Update.Revision]}
 }
 
 // measureConfigs returns the sizes of the current configurations of a role's jobs. It measures only
 // those that are new since the last call for the role.
-func (s *Service) measureConfigs(role string, jobs []*core.Job) map[*core.Config]task.Size {
+func (s *Service) measureConfigs(role string, jobs []*fsm.Job) map[*fsm.Config]task.Size {
 	cached, _ := s.configSizes.Load(role)
-	previous, _ := cached.(map[*core.Config]task.Size)
-	sizes := make(map[*core.Config]task.Size, len(jobs))
+	previous, _ := cached.(map[*fsm.Config]task.Size)
+	sizes := make(map[*fsm.Config]task.Size, len(jobs))
 	for _, job := range jobs {
 		for _, c := range currentConfigs(job) {
 			size, known := previous[c]
@@ -141,10 +142,14 @@ func (s *Service) measureConfigs(role string, jobs []*core.Job) map[*core.Config
 	return sizes
 }
 
-func configSize(c *core.Config) task.Size {
+func configSize(c *fsm.Config) task.Size {
 	data, _ := json.Marshal(&c.Job) // a valid job can be encoded
+	size := len(data)
 	if c.Origin != nil {
-		return task.Size(len(data) + len(c.Origin.Sent))
+		size += len(c.Origin.Sent)
 	}
-	return task.Size(len(data))
+	for _, name := range c.EnvFileNames {
+		size += len(name) + len(`"",`)
+	}
+	return task.Size(size)
 }

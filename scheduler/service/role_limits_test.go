@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // roleFixture submits jobs of the role team.
@@ -23,7 +23,7 @@ func newRoleFixture(t *testing.T) roleFixture {
 	return roleFixture{t, s}
 }
 
-func teamKey(name string) core.Key { return core.Key("team/prod/" + name) }
+func teamKey(name string) fsm.Key { return fsm.Key("team/prod/" + name) }
 
 // teamJob returns a job file. A job is a service unless it has a schedule.
 func teamJob(name, jobFields, taskFields string) []byte {
@@ -58,7 +58,7 @@ func (f roleFixture) must(err error) {
 }
 
 // mustDo proposes a user's event.
-func (f roleFixture) mustDo(e core.Event) {
+func (f roleFixture) mustDo(e fsm.Event) {
 	f.Helper()
 	_, err := f.Propose(f.T.Context(), caller(Admin), e)
 	f.must(err)
@@ -79,11 +79,11 @@ func TestRoleLimitsRejectGrowth(t *testing.T) {
 	wantError(t, err, "max-role-instances")
 
 	f.must(f.create("b", "instances: 3", oneCPU))
-	f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey("b")}})
+	f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey("b")}})
 	wantError(t, f.create("c", "instances: 1", oneCPU), "max-role-jobs")
 	_, err = f.Scale(t.Context(), caller(Deploy), webKey, v1.Scale{Instances: 10})
 	f.must(err) // another role
-	f.mustDo(core.Event{Removed: &core.Removed{Job: teamKey("b")}})
+	f.mustDo(fsm.Event{Removed: &fsm.Removed{Job: teamKey("b")}})
 	f.must(f.create("c", "instances: 4", oneCPU))
 }
 
@@ -94,13 +94,13 @@ func TestRoleBeyondItsLimitsKeepsWorking(t *testing.T) {
 	f.must(f.update("cron", "cron_schedule: '@daily'", oneCPU))
 	f.config.RoleLimits = RoleLimits{Instances: 1, Jobs: 1, ConfigSize: 1}
 
-	f.mustDo(core.Event{Restarted: &core.Restarted{Job: teamKey("a")}})
+	f.mustDo(fsm.Event{Restarted: &fsm.Restarted{Job: teamKey("a")}})
 	f.must(f.scale("a", 5))
-	f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey("a")}})
+	f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey("a")}})
 	f.must(f.create("a", "instances: 5", oneCPU+", env: {A: again}"))
 	f.must(f.update("a", "instances: 5", oneCPU+", env: {A: third}"))
-	f.mustDo(core.Event{UpdateControlled: &core.UpdateControlled{Job: teamKey("a"), Action: core.Rollback}})
-	f.mustDo(core.Event{CronControlled: &core.CronControlled{Job: teamKey("cron"), Action: core.CronStart}})
+	f.mustDo(fsm.Event{UpdateControlled: &fsm.UpdateControlled{Job: teamKey("a"), Action: fsm.Rollback}})
+	f.mustDo(fsm.Event{CronControlled: &fsm.CronControlled{Job: teamKey("cron"), Action: fsm.CronStart}})
 	_, err := f.Revert(t.Context(), caller(Deploy), teamKey("cron"), v1.Revert{Revision: 1})
 	f.must(err)
 }
@@ -123,7 +123,7 @@ func TestConcurrentRequestsObeyRoleLimits(t *testing.T) {
 	}
 }
 
-func TestRoleLimitsIgnoreDormantJobs(t *testing.T) {
+func TestRoleLimitsIgnoreExpiredJobs(t *testing.T) {
 	f := newRoleFixture(t)
 	f.must(f.store.UpgradeFormat(t.Context()))
 	f.config.RoleLimits = RoleLimits{Instances: 2, Jobs: 1, ConfigSize: 8 << 10}
@@ -131,7 +131,7 @@ func TestRoleLimitsIgnoreDormantJobs(t *testing.T) {
 	_, err := f.Kill(t.Context(), caller(Deploy), teamKey("a"), v1.Kill{})
 	f.must(err)
 	f.must(f.create("b", "instances: 2", oneCPU))
-	_, err = f.ControlCron(t.Context(), caller(Deploy), core.CronControlled{Job: teamKey("a"), Action: core.CronResume})
+	_, err = f.ControlCron(t.Context(), caller(Deploy), fsm.CronControlled{Job: teamKey("a"), Action: fsm.CronResume})
 	f.must(err)
 }
 
@@ -139,7 +139,7 @@ func TestJobKilledThroughThriftExpires(t *testing.T) {
 	f := newRoleFixture(t)
 	f.must(f.store.UpgradeFormat(t.Context()))
 	f.must(f.create("a", "cron_schedule: 0 0 1 1 *", oneCPU))
-	f.mustDo(core.Event{Killed: &core.Killed{Job: teamKey("a")}})
+	f.mustDo(fsm.Event{Killed: &fsm.Killed{Job: teamKey("a")}})
 	if findJob(f.store, teamKey("a")) != nil {
 		t.Error("the job has outlasted its tasks")
 	}

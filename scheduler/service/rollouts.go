@@ -6,16 +6,17 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
 
 // describeRollout describes the update, rolling restart or other change of a job's instances that is
 // in progress, or returns "".
-func describeRollout(s *core.State, j *core.Job) string {
+func describeRollout(s *fsm.State, j *fsm.Job) string {
 	switch u, r := j.Update, j.Rolling; {
 	case u != nil:
 		outcome := "updated"
@@ -28,7 +29,7 @@ func describeRollout(s *core.State, j *core.Job) string {
 		return fmt.Sprintf("update to revision %d: %s, %d of %s %s", u.Revision, u.Status, u.Next-u.InFlight-u.Failed, text.Count(len(u.Order), "instance"), outcome)
 	case r != nil:
 		return fmt.Sprintf("%s; %s to go", r.Reason, text.Count(len(r.Remaining), "more instance"))
-	case s.AwaitsCoverage(j):
+	case query.AwaitsHostCount(s, j):
 		return "adding an instance for each eligible host"
 	}
 	return ""
@@ -36,12 +37,12 @@ func describeRollout(s *core.State, j *core.Job) string {
 
 // rollbackCause returns why an update, which may be nil, is being rolled back: its first failure, or else the
 // reason that the scheduler or a user gave. It returns "" if there is no rollback or no reason.
-func rollbackCause(u *core.Update) string {
+func rollbackCause(u *fsm.Update) string {
 	if u == nil || !u.IsRollingBack() {
 		return ""
 	}
 	for _, step := range u.Steps {
-		if step.Status != core.RollingBack {
+		if step.Status != fsm.RollingBack {
 			continue
 		}
 		if len(u.Failures) > 0 && !u.Failures[0].At.After(step.At) { // a later one is the rollback's own
@@ -52,11 +53,11 @@ func rollbackCause(u *core.Update) string {
 	return ""
 }
 
-func describeUpdateFailure(f core.Failure) string {
+func describeUpdateFailure(f fsm.Failure) string {
 	return fmt.Sprintf("instance %d: %s", f.Instance, health.Reword(wording.Reword(f.Message)))
 }
 
-func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {
+func convertRestartFailure(f *fsm.RestartFailure) *v1.RestartFailure {
 	if f == nil {
 		return nil
 	}
@@ -65,45 +66,47 @@ func convertRestartFailure(f *core.RestartFailure) *v1.RestartFailure {
 
 // OtherRevisions returns the revisions that wanted instances of a service run, and whose tasks differ
 // from those of the job's own revision.
-func OtherRevisions(s *core.State, j *core.Job) (others []v1.RevisionUse) {
+func OtherRevisions(s *fsm.State, j *fsm.Job) (others []v1.RevisionUse) {
 	current := j.Configs[j.Revision]
 	if !current.Job.Service || len(j.Configs) == 1 {
 		return nil
 	}
 	instances := map[int][]int{}
 	for i := range j.Size {
-		if slot := (core.Slot{Job: j.Key, Instance: i}); s.Instances[slot].Wanted == core.Runs {
+		if slot := (fsm.Slot{Job: j.Key, Instance: i}); s.Instances[slot].Wanted == fsm.Runs {
 			revision := s.RunningRevision(slot)
 			instances[revision] = append(instances[revision], i)
 		}
 	}
 	for _, revision := range slices.Sorted(maps.Keys(instances)) {
-		if !core.SameTasks(j.Configs[revision], current) {
+		if !fsm.SameTasks(j.Configs[revision], current) {
 			others = append(others, v1.RevisionUse{Revision: revision, Instances: instances[revision]})
 		}
 	}
 	return others
 }
 
-// diffRunning returns a line of a diff for each of a job's OtherRevisions. The secrets of desired must
-// have been hidden from the principal.
-func (s *Service) diffRunning(p Principal, key core.Key, desired *task.Job) (lines []string) {
-	var j *core.Job
+// diffRunning returns a line of a diff for each of a job's OtherRevisions, and whether all of them have
+// the tasks of desired. The secrets of desired must have been hidden from the principal.
+func (s *Service) diffRunning(p Principal, key fsm.Key, desired *task.Job) (lines []string, allMatch bool) {
+	var j *fsm.Job
 	var others []v1.RevisionUse
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		j = state.Jobs[key]
 		if j != nil {
 			others = OtherRevisions(state, j)
 		}
 	})
+	allMatch = true
 	for _, use := range others {
 		running := j.Configs[use.Revision].Job
 		HideSecrets(p, &running)
-		relation := "differs from"
-		if core.SameTasks(&core.Config{Job: running}, &core.Config{Job: *desired}) {
-			relation = "matches"
+		relation := "matches"
+		if !fsm.SameTasks(&fsm.Config{Job: running}, s.NewConfig(*desired)) {
+			relation = "differs from"
+			allMatch = false
 		}
 		lines = append(lines, fmt.Sprintf("running: %s with revision %d, which %s the file", text.Count(len(use.Instances), "instance"), use.Revision, relation))
 	}
-	return lines
+	return lines, allMatch
 }

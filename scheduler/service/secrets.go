@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -16,7 +16,7 @@ import (
 // Secrets require the deploy role, because the read role is given to monitoring programs. The
 // tag "secret" on a field determines what is hidden; see secretRules. Any other text can quote a
 // URL with credentials, such as the last line that a task wrote to stderr.
-func Redact[T any](p Principal, job core.Key, value T) (_ T, changed bool) {
+func Redact[T any](p Principal, job fsm.Key, value T) (_ T, changed bool) {
 	if p.Can(Deploy, job) {
 		return value, false
 	}
@@ -25,7 +25,7 @@ func Redact[T any](p Principal, job core.Key, value T) (_ T, changed bool) {
 
 // RedactAcrossJobs is Redact for a value about many jobs. It keeps each struct of type Part in the
 // value as it is if the principal may see the secrets of its job, which jobOf returns.
-func RedactAcrossJobs[Part, T any](p Principal, value T, jobOf func(Part) core.Key) T {
+func RedactAcrossJobs[Part, T any](p Principal, value T, jobOf func(Part) fsm.Key) T {
 	if p.Can(Deploy, NoJob) {
 		return value
 	}
@@ -40,7 +40,7 @@ func RedactAcrossJobs[Part, T any](p Principal, value T, jobOf func(Part) core.K
 }
 
 // redacted is Redact for the result of an operation.
-func redacted[T any](p Principal, job core.Key, result T) T {
+func redacted[T any](p Principal, job fsm.Key, result T) T {
 	result, _ = Redact(p, job, result)
 	return result
 }
@@ -51,7 +51,7 @@ func redacted[T any](p Principal, job core.Key, result T) T {
 func HideSecrets(p Principal, jobs ...*task.Job) (hidden []string) {
 	r := newRedactor()
 	for _, j := range jobs {
-		if !p.Can(Deploy, core.KeyOf(j)) {
+		if !p.Can(Deploy, fsm.KeyOf(j)) {
 			*j, _ = redact(r, *j)
 		}
 	}

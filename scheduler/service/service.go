@@ -9,8 +9,9 @@ import (
 
 	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/logging"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/joblogs"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -25,11 +26,15 @@ type Config struct {
 	Store   *store.Store
 	Version string // version of this program
 
-	Tokens       string     // path of the token file; "" disables authentication
+	Tokens       string     // path of the token file; if it and AdminToken are "", authentication is disabled
 	Cluster      string     // name of this cluster; jobs for another one are rejected; "" accepts any name
 	MaxInstances int        // maximum number of instances of a job; default DefaultMaxInstances
 	MaxStreams   int        // maximum number of open streams of a token; default DefaultMaxStreams
 	RoleLimits   RoleLimits // a zero field has its value from DefaultRoleLimits
+
+	// AdminToken is the only valid token if there is no token file. Clients read it from AdminTokenPath.
+	AdminToken     string
+	AdminTokenPath string
 
 	// LocalRoot is set in a local cluster that runs every task as root, whatever its role.
 	LocalRoot bool
@@ -41,10 +46,10 @@ type Config struct {
 	Loop Loop
 
 	// Directory returns the path of a task's sandbox on its host; nil if unknown.
-	Directory func(framework string, t *core.Task) string
+	Directory func(framework string, t *fsm.Task) string
 
 	// DNSName returns the domain name of a job, or ""; may be nil.
-	DNSName func(core.Key) string
+	DNSName func(fsm.Key) string
 
 	// Observers reads the logs of tasks on agents; nil if that is not configured.
 	Observers joblogs.Observers
@@ -57,6 +62,12 @@ type Config struct {
 
 	// Explainer explains tasks on agents; nil if that is not configured.
 	Explainer TaskExplainer
+
+	// Quoter quotes the logs of tasks on agents; nil if that is not configured.
+	Quoter TaskQuoter
+
+	// Secrets finds outdated secrets on agents; nil if that is not configured.
+	Secrets SecretsChecker
 
 	// Overviews reads the processes of tasks on agents; nil if that is not configured.
 	Overviews OverviewReader
@@ -75,13 +86,13 @@ func (c *Config) Validate() error {
 // Loop holds callbacks into the scheduling loop. Each may be nil. On a follower they return
 // store.ErrNotLeading.
 type Loop struct {
-	Session func() error                                            // nil if there is a session with the Mesos master
-	Master  func() string                                           // returns the address of that master, or ""
-	Vetoes  func(context.Context, *core.Task) (place.Vetoes, error) // explains why a pending task cannot be placed
-	Offers  func(context.Context) ([]place.Offer, error)            // returns the outstanding offers
-	Free    func() []place.Free                                     // returns the capacity that agents last offered
-	Agents  func() []core.KnownAgent                                // returns the agents that have made offers, including idle ones
-	Hosts   func() map[string]string                                // returns a new map with only the host names of those agents, by ID
+	Session func() error                                           // nil if there is a session with the Mesos master
+	Master  func() string                                          // returns the address of that master, or ""
+	Vetoes  func(context.Context, *fsm.Task) (place.Vetoes, error) // explains why a pending task cannot be placed
+	Offers  func(context.Context) ([]place.Offer, error)           // returns the outstanding offers
+	Free    func() []place.Free                                    // returns the capacity that agents last offered
+	Agents  func() []leader.KnownAgent                             // returns the agents that have made offers, including idle ones
+	Hosts   func() map[string]string                               // returns a new map with only the host names of those agents, by ID
 
 	// Warnings returns the problems that an operator must solve.
 	Warnings func() []v1.Cause
@@ -89,15 +100,22 @@ type Loop struct {
 	// Unplaceable returns why no known host could ever take a task of a job, or "".
 	Unplaceable func(*task.Job) string
 
+	// HoldReason returns what the next task of a held instance lacks, or "".
+	HoldReason func(fsm.Slot) string
+
 	// Reconcile starts a reconciliation of all tasks.
 	Reconcile func() error
 
+	// Survey requests the offers of idle agents, and returns the agents that the master lists. It fails without a
+	// session with the master.
+	Survey func() ([]place.Agent, error)
+
 	// KeepAlive renews the lease of a one-off job.
-	KeepAlive func(core.Key)
+	KeepAlive func(fsm.Key)
 
 	// WaitCauses returns, by task ID, why the replacement of a job's tasks is blocked, or why its pending
 	// tasks may not preempt others.
-	WaitCauses func(core.Key) (map[string]v1.Cause, error)
+	WaitCauses func(fsm.Key) (map[string]v1.Cause, error)
 }
 
 // Service implements the scheduler's operations. It is safe for concurrent use.
@@ -105,7 +123,7 @@ type Service struct {
 	config    Config
 	store     *store.Store
 	node      *Node
-	tokens    *tokenFile     // nil disables authentication
+	tokens    tokenSource    // nil disables authentication
 	logRelay  *joblogs.Relay // nil without Config.Observers
 	backupMu  sync.Mutex     // locked while a backup is saved
 	restoreMu sync.Mutex     // locked while a backup is restored
@@ -136,6 +154,8 @@ func New(c Config) (*Service, error) {
 		if _, err := s.tokens.load(); err != nil {
 			return nil, err
 		}
+	} else if c.AdminToken != "" {
+		s.tokens = newAdminTable(c.AdminToken)
 	}
 	return s, nil
 }

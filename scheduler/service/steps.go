@@ -5,12 +5,14 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
 // ExplainingStep returns the event that best explains a task's status: the last one, or, for a
 // task that the scheduler killed, the request to kill it. It is zero if there are no events yet.
-func ExplainingStep(t *core.Task) core.Step {
+func ExplainingStep(t *fsm.Task) fsm.Step {
 	e := statusStep(t)
 	if isUnkillable(t) {
 		e.Message = strings.TrimPrefix(e.Message+"; "+t.Health.Reason, "; ")
@@ -19,36 +21,47 @@ func ExplainingStep(t *core.Task) core.Step {
 }
 
 // isUnkillable reports whether a task that is being killed has a process that survives SIGKILL.
-func isUnkillable(t *core.Task) bool {
-	return t != nil && t.Status == core.TaskKilling && t.Health != nil && t.Health.HasCause(health.CauseUnkillable)
+func isUnkillable(t *fsm.Task) bool {
+	return t != nil && t.Status == fsm.TaskKilling && t.Health != nil && t.Health.Cause == health.CauseUnkillable
 }
 
 // statusStep is like ExplainingStep, but omits what delays a kill.
-func statusStep(t *core.Task) (e core.Step) {
+func statusStep(t *fsm.Task) (e fsm.Step) {
 	n := len(t.Events)
 	if n > 0 {
 		e = t.Events[n-1]
 	}
 	onlyHostKnows := t.KillReason == "" && e.Message != ""
-	if n > 1 && e.Status == core.TaskKilled && !onlyHostKnows {
-		if request := t.Events[n-2]; request.Status == core.TaskKilling && request.Message != "" {
-			for _, stop := range health.ForcedStops(e.Message) {
-				request.Message = health.AppendForcedStop(stepMessage(request), stop)
-			}
+	if n > 1 && e.Status == fsm.TaskKilled && !onlyHostKnows {
+		if request := t.Events[n-2]; request.Status == fsm.TaskKilling && request.Message != "" {
+			request.Message = health.WithForcedStops(stepMessage(request), t.ListForcedStops())
 			e = request
 		}
 	}
 	e.Message = stepMessage(e)
 	e.Reason = StepReason(e)
-	if reason := unreadyReason(t); reason != "" && !onlyStepHasResult(t, e) {
+	if reason := unreadyReason(t); reason != "" && !onlyStepHasResult(t) {
 		e.Message = "not ready: " + reason // the step has only the first reason
 	}
 	return e
 }
 
+// stepMessage returns the message of a step in the current wording.
+func stepMessage(step fsm.Step) string {
+	return strings.Replace(wording.Reword(step.Message), "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
+}
+
+// onlyStepHasResult reports whether the last step of a task has the result of a failing check, and its
+// summary, which must not be nil, lacks it.
+func onlyStepHasResult(t *fsm.Task) bool {
+	kind := t.Health.Why().Kind
+	lacksResult := kind == health.CheckUnhealthy || kind == health.CheckPending
+	return t.ChecksFail && lacksResult && t.Events[len(t.Events)-1].FailingCheck() != ""
+}
+
 // unreadyReason returns the current reason why a live task is not ready, if its executor sends one.
-func unreadyReason(t *core.Task) string {
-	isLive := t.Status == core.TaskRunning || t.Status == core.TaskStarting
+func unreadyReason(t *fsm.Task) string {
+	isLive := t.Status == fsm.TaskRunning || t.Status == fsm.TaskStarting
 	if !isLive || t.Health == nil || t.Health.Ready {
 		return ""
 	}
@@ -57,22 +70,30 @@ func unreadyReason(t *core.Task) string {
 
 // StepReason returns Mesos' reason for a step if it explains something. For a live task the
 // reason only says what triggered the status update, such as a health check.
-func StepReason(step core.Step) string {
-	if step.Status == core.TaskRunning || step.Status == core.TaskStarting {
+func StepReason(step fsm.Step) string {
+	if step.Status == fsm.TaskRunning || step.Status == fsm.TaskStarting {
 		return ""
 	}
 	return step.Reason
 }
 
-// statusDetail returns the explanation of a task's status, including the executor's message.
-func statusDetail(t *core.Task) string {
+// StatusMessage returns the message of a task's status for people, with any advice, but without Mesos' reason.
+func StatusMessage(t *fsm.Task) string { return describeStatusStep(t).Message }
+
+// describeStatusStep is statusStep with a message for people.
+func describeStatusStep(t *fsm.Task) fsm.Step {
 	e := statusStep(t)
 	e.Message = health.Reword(e.Message)
-	neverReported := len(t.Events) > 1 && t.Events[len(t.Events)-2].Status == core.TaskAssigned
-	if neverReported && e.Reason == core.ReasonExecutorTerminated && !t.WasDropped() {
+	neverReported := len(t.Events) > 1 && t.Events[len(t.Events)-2].Status == fsm.TaskAssigned
+	if neverReported && e.Reason == leader.ReasonExecutorTerminated && !leader.WasDropped(t) {
 		e.Message += " before sending its first message; check that dewar-shim and dewar-executor are installed on this agent at the scheduler's --shim and --executor paths"
 	}
-	switch {
+	return e
+}
+
+// statusDetail returns the explanation of a task's status, including the executor's message.
+func statusDetail(t *fsm.Task) string {
+	switch e := describeStatusStep(t); {
 	case e.Message != "" && e.Reason != "":
 		return fmt.Sprintf(": %s (%s)", e.Message, e.Reason)
 	case e.Message+e.Reason != "":

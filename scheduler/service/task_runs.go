@@ -3,8 +3,8 @@ package service
 import (
 	"context"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -18,10 +18,10 @@ type OverviewReader interface {
 // TaskRuns asks the observer of a task's host for the runs of its processes, which status updates do not
 // carry. The result quotes no output, so it requires only the read role.
 func (s *Service) TaskRuns(ctx context.Context, p Principal, id string) (v1.TaskRuns, error) {
-	var t *core.Task
+	var t *fsm.Task
 	var framework string
 	key := NoJob
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		t = state.Tasks[id]
 		framework = state.Framework
 		if t != nil {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -42,13 +42,13 @@ func TestTaskRuns(t *testing.T) {
 	}{
 		"read role":             {principal: reader, observers: &fakeOverviews{}, want: runs},
 		"limited token":         {principal: Principal{Role: Deploy, JobRoles: []string{"www"}}, observers: &fakeOverviews{}, want: runs},
-		"older observer":        {principal: reader, observers: &fakeOverviews{}, instance: 2},
+		"no runs":               {principal: reader, observers: &fakeOverviews{}, instance: 2},
 		"unreachable observer":  {principal: reader, observers: &fakeOverviews{}, instance: 1, isNotFound: true},
 		"no observers":          {principal: reader, isNotFound: true},
 		"task without an agent": {principal: reader, observers: &fakeOverviews{}, instance: 3, isNotFound: true},
 	} {
 		var id string
-		s.store.View(func(state *core.State) { id = state.Instances[core.Slot{Job: webKey, Instance: c.instance}].Task })
+		s.store.View(func(state *fsm.State) { id = state.Instances[fsm.Slot{Job: webKey, Instance: c.instance}].Task })
 		s.config.Overviews = c.observers
 		got, err := s.TaskRuns(t.Context(), c.principal, id)
 		var failure *Error

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
 )
@@ -18,14 +18,14 @@ const AllInstances = -1
 
 // History lists the retained tasks of one instance of a job, or of AllInstances, newest first
 // and with all their events.
-func (s *Service) History(p Principal, key core.Key, instance int) (v1.Tasks, error) {
+func (s *Service) History(p Principal, key fsm.Key, instance int) (v1.Tasks, error) {
 	if err := p.Authorize(Read, key); err != nil {
 		return v1.Tasks{}, err
 	}
-	var j *core.Job
-	var found []*core.Task
+	var j *fsm.Job
+	var found []*fsm.Task
 	var framework string
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		j = state.Jobs[key]
 		framework = state.Framework
 		for _, t := range state.Tasks {
@@ -48,12 +48,12 @@ func (s *Service) History(p Principal, key core.Key, instance int) (v1.Tasks, er
 	return redacted(p, key, out), nil
 }
 
-func instanceNotFound(j *core.Job, instance int) error {
+func instanceNotFound(j *fsm.Job, instance int) error {
 	return errorf(NotFound, "instance", "job %s has no instance %d (valid range: 0 to %d)", j.Key, instance, j.Size-1)
 }
 
-func sortNewestFirst(tasks []*core.Task) {
-	slices.SortFunc(tasks, func(a, b *core.Task) int { return cmp.Compare(b.Number, a.Number) })
+func sortNewestFirst(tasks []*fsm.Task) {
+	slices.SortFunc(tasks, func(a, b *fsm.Task) int { return cmp.Compare(b.Number, a.Number) })
 }
 
 // TaskQuery selects the tasks that match all of its nonempty strings.
@@ -65,16 +65,16 @@ type TaskQuery struct {
 }
 
 // statusFilter returns a filter for TaskQuery.Status.
-func statusFilter(name string) (func(core.Status) bool, error) {
-	switch want := core.Status(strings.ToUpper(name)); {
+func statusFilter(name string) (func(fsm.Status) bool, error) {
+	switch want := fsm.Status(strings.ToUpper(name)); {
 	case name == "":
-		return func(core.Status) bool { return true }, nil
+		return func(fsm.Status) bool { return true }, nil
 	case strings.EqualFold(name, v1.TaskFilterActive):
-		return core.Status.Active, nil
-	case slices.Contains(core.Statuses, want):
-		return func(status core.Status) bool { return status == want }, nil
+		return fsm.Status.Active, nil
+	case slices.Contains(fsm.Statuses, want):
+		return func(status fsm.Status) bool { return status == want }, nil
 	}
-	return nil, errorf(Invalid, "status", "invalid status %s: expected active or one of %v", task.Quote(name), core.Statuses)
+	return nil, errorf(Invalid, "status", "invalid status %s: expected active or one of %v", task.Quote(name), fsm.Statuses)
 }
 
 // Tasks lists the tasks that match q, newest first.
@@ -87,18 +87,18 @@ func (s *Service) Tasks(p Principal, q TaskQuery) (v1.Tasks, error) {
 	if err != nil {
 		return v1.Tasks{}, err
 	}
-	var tasks []*core.Task
+	var tasks []*fsm.Task
 	var framework string
-	jobs := map[core.Key]*core.Job{}
-	s.store.View(func(state *core.State) {
+	jobs := map[fsm.Key]*fsm.Job{}
+	s.store.View(func(state *fsm.State) {
 		framework = state.Framework
 		maps.Copy(jobs, state.Jobs)
-		tasks = make([]*core.Task, 0, len(state.Tasks))
+		tasks = make([]*fsm.Task, 0, len(state.Tasks))
 		for _, t := range state.Tasks {
 			tasks = append(tasks, t)
 		}
 	})
-	tasks = slices.DeleteFunc(tasks, func(t *core.Task) bool {
+	tasks = slices.DeleteFunc(tasks, func(t *fsm.Task) bool {
 		onAgent := q.Agent == "" || q.Agent == t.Agent || q.Agent == t.Host
 		return !matchStatus(t.Status) || !onAgent || !matchJob(t.Job)
 	})
@@ -110,9 +110,9 @@ func (s *Service) Tasks(p Principal, q TaskQuery) (v1.Tasks, error) {
 	return RedactAcrossJobs(p, out, jobOfTask), nil
 }
 
-func jobOfTask(t v1.Task) core.Key { return core.Key(t.Job) }
+func jobOfTask(t v1.Task) fsm.Key { return fsm.Key(t.Job) }
 
-func taskConfig(j *core.Job, t *core.Task) *core.Config {
+func taskConfig(j *fsm.Job, t *fsm.Task) *fsm.Config {
 	if j == nil {
 		return nil
 	}
@@ -121,11 +121,11 @@ func taskConfig(j *core.Job, t *core.Task) *core.Config {
 
 // Task returns a task with all its events.
 func (s *Service) Task(p Principal, id string) (v1.Task, error) {
-	var t *core.Task
-	var config *core.Config
+	var t *fsm.Task
+	var config *fsm.Config
 	var framework string
 	key := NoJob
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		t = state.Tasks[id]
 		framework = state.Framework
 		if t != nil {
@@ -144,7 +144,7 @@ func (s *Service) Task(p Principal, id string) (v1.Task, error) {
 
 // convertTask converts a task to its API type, including its last numEvents events. config may
 // be nil if it was deleted.
-func (s *Service) convertTask(t *core.Task, config *core.Config, framework string, numEvents int) v1.Task {
+func (s *Service) convertTask(t *fsm.Task, config *fsm.Config, framework string, numEvents int) v1.Task {
 	out := v1.Task{
 		ID: t.ID, Job: string(t.Job), Instance: t.Instance, Status: string(t.Status),
 		Agent: t.Agent, Host: t.Host, Ports: t.Ports, Ancestor: t.Ancestor, Revision: t.Revision, Ready: new(t.Ready()),
@@ -156,11 +156,14 @@ func (s *Service) convertTask(t *core.Task, config *core.Config, framework strin
 	for i := len(t.Events) - 2; i >= 0 && t.Events[i].Status == t.Status; i-- {
 		out.StatusSince = t.Events[i].At
 	}
-	if delay := time.Until(t.Until).Round(time.Second); t.Status == core.TaskThrottled && delay > 0 {
+	if delay := time.Until(t.Until).Round(time.Second); t.Status == fsm.TaskThrottled && delay > 0 {
 		out.Message += "; retrying in " + delay.String()
 	}
 	for _, e := range t.Events[len(t.Events)-numEvents:] {
 		out.Events = append(out.Events, v1.TaskEvent{At: e.At, Status: string(e.Status), Message: wording.Reword(e.Message), Reason: e.Reason})
+	}
+	if t.Status == fsm.TaskKilled {
+		out.ForcedStops = append([]string{}, t.ListForcedStops()...) // clients tell an empty list from a missing one
 	}
 	if config != nil {
 		out.User = cmp.Or(config.Job.Task.User, config.Job.Role)

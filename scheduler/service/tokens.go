@@ -16,6 +16,11 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
+// tokenSource provides the tokens that are valid now.
+type tokenSource interface {
+	load() (*tokenTable, error)
+}
+
 // tokenFile is a token file that is reloaded when it changes. Each line has the form
 //
 //	NAME ROLE sha256:HEX
@@ -44,6 +49,14 @@ type tokenTable struct {
 	anonymous Principal   // requests without a known token
 	invalid   []error     // one for each line that was ignored
 }
+
+// newAdminTable returns the table of a scheduler without a token file.
+func newAdminTable(token string) *tokenTable {
+	admin := Principal{Name: "admin", Role: Admin, Authenticated: true, token: sha256.Sum256([]byte(token))}
+	return &tokenTable{entries: map[tokenID]Principal{admin.token: admin}}
+}
+
+func (t *tokenTable) load() (*tokenTable, error) { return t, nil }
 
 // authenticate returns the principal for a token, or the anonymous principal if the token is
 // empty or unknown.
@@ -102,7 +115,8 @@ func (t *tokenFile) load() (*tokenTable, error) {
 
 func parseTokens(data []byte) *tokenTable {
 	table := &tokenTable{entries: map[tokenID]Principal{}}
-	for i, line := range text.Lines(data) {
+	decoded, _ := text.Decode(data) // a damaged line is invalid, and must not lock out the other tokens
+	for i, line := range strings.Split(decoded, "\n") {
 		entry, comment, _ := strings.Cut(line, "#")
 		if fields := strings.Fields(entry); len(fields) > 0 {
 			if err := table.add(fields, comment); err != nil {
@@ -152,6 +166,15 @@ func (t *tokenTable) add(fields []string, comment string) error {
 		t.limited = append(t.limited, p)
 	}
 	return nil
+}
+
+// TokenRemedy tells a client without a valid token how to get one.
+func (s *Service) TokenRemedy() string {
+	if s.config.AdminToken == "" {
+		return `ask an administrator for a token; for a "dewar local" cluster, run: unset DEWAR_TOKEN_FILE; export DEWAR_TOKEN=$(dewar local token)`
+	}
+	return fmt.Sprintf(`this scheduler accepts only the token in %s: run dewar with sudo on its host, `+
+		`or set "tokens" in its settings and give each client a token (see "dewar cluster token")`, s.config.AdminTokenPath)
 }
 
 // InvalidTokenLines returns the number of lines of the token file that are ignored.

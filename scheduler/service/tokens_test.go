@@ -81,6 +81,13 @@ func TestTokenFileWithoutTokensIsLogged(t *testing.T) {
 	}
 }
 
+func TestDamagedLineDoesNotAffectOtherTokens(t *testing.T) {
+	table := parseTokens([]byte("a\x00b\x00\r\x00\n\ufeffeverybody read none\r\n"))
+	if table.anonymous.Name != "everybody" || len(table.invalid) == 0 {
+		t.Errorf("got the principal %+v and the errors %v", table.anonymous, table.invalid)
+	}
+}
+
 func TestLimitedTokenEntry(t *testing.T) {
 	token, line, err := client.NewLimitedToken("ci", []string{"www", "api"})
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -75,13 +75,13 @@ func (s *Service) Usage(ctx context.Context, p Principal, q UsageQuery) (v1.Usag
 }
 
 // findRunningTasks returns the selected tasks by host, with what the scheduler knows about them.
-func findRunningTasks(st *store.Store, match func(core.Key) bool, instances []int) map[string]*hostTasks {
+func findRunningTasks(st *store.Store, match func(fsm.Key) bool, instances []int) map[string]*hostTasks {
 	selected := map[int]bool{}
 	for _, i := range instances {
 		selected[i] = true
 	}
 	hosts := map[string]*hostTasks{}
-	st.View(func(state *core.State) {
+	st.View(func(state *fsm.State) {
 		for key, j := range state.Jobs {
 			if !match(key) {
 				continue
@@ -102,12 +102,12 @@ func findRunningTasks(st *store.Store, match func(core.Key) bool, instances []in
 }
 
 // IsMeasurable reports whether Usage includes a task: whether it may have processes.
-func IsMeasurable(t *core.Task) bool {
-	return t.Status.Active() && t.Agent != "" && t.Status != core.TaskAssigned
+func IsMeasurable(t *fsm.Task) bool {
+	return t.Status.Active() && t.Agent != "" && t.Status != fsm.TaskAssigned
 }
 
 // newTaskUsage returns a task's usage before it is measured. config may be nil.
-func newTaskUsage(state *core.State, t *core.Task, config *core.Config) v1.TaskUsage {
+func newTaskUsage(state *fsm.State, t *fsm.Task, config *fsm.Config) v1.TaskUsage {
 	u := v1.TaskUsage{ID: t.ID, Job: string(t.Job), Instance: t.Instance, Host: t.Host}
 	if t.Health != nil {
 		u.Restarts = new(t.Health.Restarts)

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -30,13 +30,13 @@ func runInstances(t *testing.T, s *Service, running int) {
 	if _, err := s.Scale(t.Context(), caller(Deploy), webKey, v1.Scale{Instances: running + 1}); err != nil {
 		t.Fatal(err)
 	}
-	var events []core.Event
-	s.store.View(func(state *core.State) {
+	var events []fsm.Event
+	s.store.View(func(state *fsm.State) {
 		for i := range running {
-			id, host := state.Instances[core.Slot{Job: webKey, Instance: i}].Task, fmt.Sprint("host", i)
+			id, host := state.Instances[fsm.Slot{Job: webKey, Instance: i}].Task, fmt.Sprint("host", i)
 			events = append(events,
-				core.Event{At: time.Now(), Assigned: &core.Assigned{Task: id, Agent: host, Host: host}},
-				core.Event{At: time.Now(), Reported: &core.Reported{Task: id, Status: core.TaskRunning}})
+				fsm.Event{At: time.Now(), Assigned: &fsm.Assigned{Task: id, Agent: host, Host: host}},
+				fsm.Event{At: time.Now(), Reported: &fsm.Reported{Task: id, Status: fsm.TaskRunning}})
 		}
 	})
 	if _, err := s.store.Propose(t.Context(), events...); err != nil {
@@ -88,11 +88,11 @@ func TestUsageNamesHostsThatFail(t *testing.T) {
 }
 
 func TestUsageCountsRestartsOfEarlierTasks(t *testing.T) {
-	state := &core.State{
-		Instances: map[core.Slot]*core.Instance{{Job: webKey}: {Task: "t2"}},
-		Tasks: map[string]*core.Task{
-			"t1": {ID: "t1", Job: webKey, Status: core.TaskFailed, Health: &health.Summary{Restarts: 3}},
-			"t2": {ID: "t2", Job: webKey, Status: core.TaskRunning, Health: &health.Summary{Restarts: 1}, Ancestor: "t1"},
+	state := &fsm.State{
+		Instances: map[fsm.Slot]*fsm.Instance{{Job: webKey}: {Task: "t2"}},
+		Tasks: map[string]*fsm.Task{
+			"t1": {ID: "t1", Job: webKey, Status: fsm.TaskFailed, Health: &health.Summary{Restarts: 3}},
+			"t2": {ID: "t2", Job: webKey, Status: fsm.TaskRunning, Health: &health.Summary{Restarts: 1}, Ancestor: "t1"},
 		},
 	}
 	if got := *newTaskUsage(state, state.Tasks["t2"], nil).Restarts; got != 5 {

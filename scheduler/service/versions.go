@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -18,7 +18,7 @@ type jobVersion struct {
 
 const versionFormat = "%d.%d.%d"
 
-func versionOf(j *core.Job) jobVersion {
+func versionOf(j *fsm.Job) jobVersion {
 	if j == nil {
 		return jobVersion{}
 	}
@@ -31,7 +31,7 @@ func (v jobVersion) String() string {
 
 // checkVersion rejects the submission of a job that would overwrite a configuration which the caller
 // has not seen. The event must have been admitted, so that no other submission can intervene.
-func (s *Service) checkVersion(version string, e *core.Event) (err error) {
+func (s *Service) checkVersion(version string, e *fsm.Event) (err error) {
 	if version == "" {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (s *Service) checkVersion(version string, e *core.Event) (err error) {
 	if err := s.node.RequireCurrent(); err != nil {
 		return err
 	}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		if _, isRetry := state.Requests[e.Request]; !isRetry {
 			err = findUnseenChange(state, seen, submittedJob(e))
 		}
@@ -52,13 +52,13 @@ func (s *Service) checkVersion(version string, e *core.Event) (err error) {
 
 // findUnseenChange returns a conflict if a revision that is in use is newer than seen, and equals
 // neither the configuration that was current then nor the wanted one. Scaling creates no revision.
-func findUnseenChange(state *core.State, seen jobVersion, wanted *task.Job) error {
-	j := state.Jobs[core.KeyOf(wanted)]
+func findUnseenChange(state *fsm.State, seen jobVersion, wanted *task.Job) error {
+	j := state.Jobs[fsm.KeyOf(wanted)]
 	switch {
 	case versionOf(j) == seen:
 		return nil
 	case j == nil:
-		return errorf(Conflict, "if_version", "job %s was removed after it was checked", core.KeyOf(wanted))
+		return errorf(Conflict, "if_version", "job %s was removed after it was checked", fsm.KeyOf(wanted))
 	case versionOf(j).created != seen.created:
 		seen = jobVersion{}
 	}
@@ -94,8 +94,8 @@ func describeAuthor(by string, at time.Time) string {
 
 // describeRetry completes the response to a request that was applied earlier. The job may have newer
 // revisions by now, which the client must not take for its own.
-func describeRetry(state *core.State, request string, isUpdate bool, done *v1.Done) {
-	j := state.Jobs[core.Key(done.Job)]
+func describeRetry(state *fsm.State, request string, isUpdate bool, done *v1.Done) {
+	j := state.Jobs[fsm.Key(done.Job)]
 	if j == nil {
 		return
 	}
@@ -106,6 +106,6 @@ func describeRetry(state *core.State, request string, isUpdate bool, done *v1.Do
 	}
 	if c := j.Configs[done.Revision]; isUpdate && c != nil {
 		done.Unchanged = !c.At.Equal(applied)
-		done.Unproven = c.Job.Service && (done.Unchanged || c.Result == core.ResultUnverified)
+		done.Unproven = c.Job.Service && (done.Unchanged || c.Result == fsm.ResultUnverified)
 	}
 }

@@ -4,9 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/sandbox/disk"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -39,7 +40,7 @@ func (s *Service) measureVolumes(ctx context.Context, volumes []v1.Volume) {
 	failed := queryHosts(ctx, s.usageSlots, byHost, func(ctx context.Context, host string, volumes []*v1.Volume) error {
 		var paths []string
 		for _, v := range volumes {
-			paths = append(paths, core.VolumePath(v.Role, v.ID))
+			paths = append(paths, leader.VolumePath(v.Role, v.ID))
 		}
 		spaces, err := s.config.Volumes.ReadVolumes(ctx, host, paths)
 		for i, space := range spaces {
@@ -60,7 +61,7 @@ func (s *Service) measureVolumes(ctx context.Context, volumes []v1.Volume) {
 }
 
 // measureVolumesOf returns the measured volumes that the selected tasks have, by task ID.
-func (s *Service) measureVolumesOf(ctx context.Context, match func(core.Key) bool, instances []int) map[string][]v1.Volume {
+func (s *Service) measureVolumesOf(ctx context.Context, match func(fsm.Key) bool, instances []int) map[string][]v1.Volume {
 	volumes := slices.DeleteFunc(listVolumes(s.store, match).Volumes, func(v v1.Volume) bool {
 		return v.Task == "" || (len(instances) > 0 && !slices.Contains(instances, v.Instance))
 	})

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -19,18 +20,18 @@ func joinWarnings(warnings ...string) string {
 
 // volumeChangeWarning returns how an update to a job would conflict with its volumes, or "".
 func (s *Service) volumeChangeWarning(desired *task.Job) string {
-	key := core.KeyOf(desired)
+	key := fsm.KeyOf(desired)
 	var current *task.Job
-	var volumes []*core.Volume
+	var volumes []*fsm.Volume
 	agents := map[string]place.Agent{}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		j := state.Jobs[key]
 		if j == nil {
 			return
 		}
 		current = &j.Configs[j.Revision].Job
 		for i := range j.Size {
-			volumes = append(volumes, core.StorageOf(state, core.Slot{Job: key, Instance: i}).Current(current)...)
+			volumes = append(volumes, query.CurrentVolumes(fsm.StorageOf(state, fsm.Slot{Job: key, Instance: i}), current)...)
 		}
 		for _, v := range volumes {
 			if a := state.Agents[v.Agent]; a != nil {
@@ -39,7 +40,7 @@ func (s *Service) volumeChangeWarning(desired *task.Job) string {
 		}
 	})
 	var warnings []string
-	var kept []*core.Volume
+	var kept []*fsm.Volume
 	for _, v := range volumes {
 		if !slices.ContainsFunc(desired.Task.Storage, func(entry task.Storage) bool { return entry.Name == v.Name }) {
 			warnings = append(warnings, fmt.Sprintf("this update removes or renames storage %s, so job %s loses access to that data, which stays in unused volumes", v.Name, key))
@@ -78,9 +79,9 @@ func describeUsers(j *task.Job) string {
 
 // constraintWarning names the first instance whose volumes do not meet the constraints of a job. The
 // volumes are sorted by instance. agents, by ID, lacks those that have run no task recently.
-func constraintWarning(j *task.Job, volumes []*core.Volume, agents map[string]place.Agent) string {
-	volumes = slices.CompactFunc(volumes, func(a, b *core.Volume) bool { return a.Instance == b.Instance })
-	volumes = slices.DeleteFunc(volumes, func(v *core.Volume) bool { return agents[v.Agent].ID == "" })
+func constraintWarning(j *task.Job, volumes []*fsm.Volume, agents map[string]place.Agent) string {
+	volumes = slices.CompactFunc(volumes, func(a, b *fsm.Volume) bool { return a.Instance == b.Instance })
+	volumes = slices.DeleteFunc(volumes, func(v *fsm.Volume) bool { return agents[v.Agent].ID == "" })
 	var hosts []place.Agent
 	for _, v := range volumes {
 		hosts = append(hosts, agents[v.Agent])
@@ -93,7 +94,7 @@ func constraintWarning(j *task.Job, volumes []*core.Volume, agents map[string]pl
 }
 
 // SharedHostWarning returns a warning if instances of a service have their volumes on one host, or "".
-func SharedHostWarning(state *core.State, j *core.Job) string {
+func SharedHostWarning(state *fsm.State, j *fsm.Job) string {
 	config := &j.Configs[j.Revision].Job
 	if !config.Service || len(config.Task.Storage) == 0 {
 		return ""
@@ -101,7 +102,7 @@ func SharedHostWarning(state *core.State, j *core.Job) string {
 	byHost := map[string][]int{}
 	worst := ""
 	for i := range j.Size {
-		if volumes := core.StorageOf(state, core.Slot{Job: j.Key, Instance: i}).Current(config); len(volumes) > 0 {
+		if volumes := query.CurrentVolumes(fsm.StorageOf(state, fsm.Slot{Job: j.Key, Instance: i}), config); len(volumes) > 0 {
 			host := volumes[0].Host
 			byHost[host] = append(byHost[host], i)
 			if len(byHost[host]) > len(byHost[worst]) {

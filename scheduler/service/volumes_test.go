@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // adoptVolume records a volume "data" of an instance of the job in webFile.
 func adoptVolume(t *testing.T, s *Service, id string, instance int) {
 	t.Helper()
-	v := core.Volume{ID: id, Job: webKey, Instance: instance, Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
-	if _, err := s.store.Propose(t.Context(), core.Event{At: time.Now(), VolumeSeen: &core.VolumeSeen{Job: webKey, Volume: v}}); err != nil {
+	v := fsm.Volume{ID: id, Job: webKey, Instance: instance, Name: "data", Size: 1 << 30, Host: "h1", Agent: "a1", Role: "dewar"}
+	if _, err := s.store.Propose(t.Context(), fsm.Event{At: time.Now(), VolumeSeen: &fsm.VolumeSeen{Job: webKey, Volume: v}}); err != nil {
 		t.Fatal(err)
 	}
 }

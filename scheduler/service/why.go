@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -22,7 +24,7 @@ const maxAncestors = 5
 
 // Why explains the state of one instance of a job. With AllInstances, it explains those that are
 // not healthy, or whose replacement is blocked or not ready. Only the leader knows the reasons.
-func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected int) (v1.Why, error) {
+func (s *Service) Why(ctx context.Context, p Principal, key fsm.Key, selected int) (v1.Why, error) {
 	v, err := s.viewJob(p, key)
 	if err := cmp.Or(err, s.node.RequireLeader()); err != nil {
 		return v1.Why{}, err
@@ -50,8 +52,8 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 		elapsedAt = time.Now()
 	}
 	restarts := restartCauses(key, v.budget, elapsedAt)
-	s.store.View(func(state *core.State) {
-		out.Missing = state.Uncovered(key)
+	s.store.View(func(state *fsm.State) {
+		out.Missing = query.ExplainMissingHosts(state, key)
 		out.Details = explainJob(state, key)
 	})
 	out.Details = append(out.Details, explainNotApplied(v.serving, selected)...)
@@ -59,8 +61,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 	if selected == AllInstances && v.Size > 1 {
 		ancestors = 1
 	}
-	vetoes := map[int]*v1.Vetoes{}  // by revision, because tasks of the same revision have the same vetoes
-	unplaceable := map[int]string{} // likewise
+	vetoes := map[int]*v1.Vetoes{} // by revision, because tasks of the same revision have the same vetoes
 	for i, t := range v.tasks {
 		if selected != AllInstances && selected != i {
 			continue
@@ -69,7 +70,7 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 			continue
 		}
 		explanation := explainInstance(s.store, v, i, ancestors, held, restarts[i])
-		if t != nil && t.Status == core.TaskPending && s.config.Loop.Vetoes != nil {
+		if t != nil && t.Status == fsm.TaskPending && s.config.Loop.Vetoes != nil {
 			waitsForVolume := held[t.ID].Code != "" && len(v.Configs[t.Revision].Job.Task.Storage) > 0 // other agents are irrelevant
 			if !waitsForVolume && !waitsForPolicy(held[t.ID], held[v.serving[i].ID]) {
 				if vetoes[t.Revision] == nil {
@@ -84,14 +85,11 @@ func (s *Service) Why(ctx context.Context, p Principal, key core.Key, selected i
 				}
 			}
 			if mesos := s.node.MesosStatus(); mesos != "" && mesos != v1.Connected {
-				explanation.Details = append(explanation.Details, core.Causef(v1.CauseDisconnected, "the scheduler is not connected to the Mesos master: %s", mesos))
+				explanation.Details = append(explanation.Details, leader.Causef(v1.CauseDisconnected, "the scheduler is not connected to the Mesos master: %s", mesos))
 			}
 		}
-		if t != nil && held[t.ID].Code == v1.CauseHeld && s.config.Loop.Unplaceable != nil {
-			if _, known := unplaceable[t.Revision]; !known {
-				unplaceable[t.Revision] = s.config.Loop.Unplaceable(&v.Configs[t.Revision].Job)
-			}
-			explanation.Unplaceable = unplaceable[t.Revision]
+		if t != nil && held[t.ID].Code == v1.CauseHeld && s.config.Loop.HoldReason != nil {
+			explanation.Unplaceable = s.config.Loop.HoldReason(t.Slot())
 		}
 		for _, cause := range explanation.Details {
 			explanation.Causes = append(explanation.Causes, cause.Message)
@@ -137,7 +135,7 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 	causes := []v1.Cause{explainStatus(v.Job, inst, t, time.Now())}
 	switch cause := held[t.ID]; {
 	case cause.Code == "":
-	case cause.Code != v1.CauseOverlap && t.Status == core.TaskPending: // its last message announced the preemption
+	case cause.Code != v1.CauseOverlap && t.Status == fsm.TaskPending: // its last message announced the preemption
 		cause.Message = string(t.Status) + ": " + cause.Message
 		causes[0] = cause
 	default:
@@ -149,22 +147,22 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 		causes = append(causes, cause)
 	}
 	if old := v.older[i]; inst.Fallback != nil && !t.Listed() && isStarting(old) {
-		causes = append(causes, core.Causef(v1.CauseOverlap, "the old task is being replaced, because the new one does not serve yet: revision %d is %s%s",
+		causes = append(causes, leader.Causef(v1.CauseOverlap, "the old task is being replaced, because the new one does not serve yet: revision %d is %s%s",
 			old.Revision, StatusHeading(old.Status, old.Host), statusDetail(old)))
 	}
 	causes = append(causes, listHistory(st, inst, t, ancestors)...)
 	if c := v.Configs[t.Revision]; c != nil && isBeingFetched(t) {
 		if n := len(c.Job.Task.Artifacts); n > 0 {
-			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(n, "artifact")))
+			causes = slices.Insert(causes, 1, leader.Causef(v1.CauseDownloading, "no process has started yet: downloading %s", text.Count(n, "artifact")))
 		}
 		for _, image := range c.Job.Task.ImageNames() {
-			causes = slices.Insert(causes, 1, core.Causef(v1.CauseDownloading, "no process has started yet: pulling image %s", text.RedactImage(image)))
+			causes = slices.Insert(causes, 1, leader.Causef(v1.CauseDownloading, "no process has started yet: pulling image %s", text.RedactImage(image)))
 		}
 	}
-	if v.Cron != nil && inst.Wanted != core.Runs {
+	if v.Cron != nil && inst.Wanted != fsm.Runs {
 		causes = append(causes, explainSchedule(v.Job, v1.CauseCronSchedule, ""))
 	}
-	st.View(func(state *core.State) {
+	st.View(func(state *fsm.State) {
 		causes = addFailures(causes, t, state.Tasks[t.Ancestor], h)
 		if needsMemoryHint(state, t) || needsMemoryHint(state, state.Tasks[t.Ancestor]) {
 			causes = append(causes, v1.Cause{Code: v1.CauseMemoryHint, Message: memoryHint})
@@ -173,9 +171,9 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 			causes = slices.Insert(causes, 0, v1.Cause{Code: v1.CauseOldExecutor, Message: message})
 		}
 	})
-	for _, stopping := range []*core.Task{v.older[i], t} {
+	for _, stopping := range []*fsm.Task{v.older[i], t} {
 		if isUnkillable(stopping) {
-			causes = slices.Insert(causes, 0, core.Causef(v1.CauseUnkillable, "cannot stop%s: %s", hostSuffix(stopping), stopping.Health.Reason))
+			causes = slices.Insert(causes, 0, leader.Causef(v1.CauseUnkillable, "cannot stop%s: %s", hostSuffix(stopping), stopping.Health.Reason))
 		}
 	}
 	if v.Update != nil {
@@ -189,14 +187,14 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 
 // addFailures adds the last failure and the crash loop of an instance to causes, which start with
 // the status of its newest task t. ancestor is the task before t, or nil.
-func addFailures(causes []v1.Cause, t, ancestor *core.Task, h *v1.InstanceHealth) []v1.Cause {
+func addFailures(causes []v1.Cause, t, ancestor *fsm.Task, h *v1.InstanceHealth) []v1.Cause {
 	restarts := text.Count(h.Restarts, "restart")
-	if h.CrashLoop && t.Status != core.TaskThrottled { // that status reports the crash loop
+	if h.CrashLoop && t.Status != fsm.TaskThrottled { // that status reports the crash loop
 		position := 0
 		if h.LastFailure == nil {
 			position = 1
 		}
-		causes = slices.Insert(causes, position, core.Causef(v1.CauseCrashLoop, "crash loop: %s so far", restarts))
+		causes = slices.Insert(causes, position, leader.Causef(v1.CauseCrashLoop, "crash loop: %s so far", restarts))
 	}
 	switch f := h.LastFailure; {
 	case f == nil:
@@ -204,65 +202,65 @@ func addFailures(causes []v1.Cause, t, ancestor *core.Task, h *v1.InstanceHealth
 	case h.CrashLoop || failureIsCause(t, ancestor, f):
 		return slices.Insert(causes, 0, v1.Cause{Code: v1.CauseProcessFailed, Message: f.String()})
 	default:
-		return append(causes, core.Causef(v1.CauseLastFailure, "last failure: %s; %s so far", f.String(), restarts))
+		return append(causes, leader.Causef(v1.CauseLastFailure, "last failure: %s; %s so far", f.String(), restarts))
 	}
 }
 
 // failureIsCause reports whether an instance's last failure explains why its newest task is
 // not ready, as opposed to one from which it has recovered.
-func failureIsCause(t, ancestor *core.Task, f *v1.ProcessFailure) bool {
+func failureIsCause(t, ancestor *fsm.Task, f *v1.ProcessFailure) bool {
 	switch {
 	case t.Ready(), t.KillReason != "":
 		return false
 	case f.Task != t.ID:
 		return f.Task == t.Ancestor && t.Ran.IsZero() && failedByItself(ancestor)
-	case t.Status == core.TaskRunning || t.Status == core.TaskStarting:
-		return t.Health.HasCause(health.CauseLastFailure)
+	case t.Status == fsm.TaskRunning || t.Status == fsm.TaskStarting:
+		return t.Health.Cause == health.CauseLastFailure
 	}
 	return failedByItself(t)
 }
 
 // failedByItself reports whether a task, which may be nil, has failed, and not because of its host.
-func failedByItself(t *core.Task) bool {
-	if t == nil || t.Status != core.TaskFailed {
+func failedByItself(t *fsm.Task) bool {
+	if t == nil || t.Status != fsm.TaskFailed {
 		return false
 	}
 	return t.Health == nil || !t.Health.HostFault
 }
 
 // explainNoTask explains an instance that has never had a task, or whose tasks have expired.
-func explainNoTask(j *core.Job, instance int, inst *core.Instance) v1.Cause {
+func explainNoTask(j *fsm.Job, instance int, inst *fsm.Instance) v1.Cause {
 	u := j.Update
 	rollsForward := u != nil && !u.IsRollingBack()
-	restart := core.Advise("job restart", core.Slot{Job: j.Key, Instance: instance})
+	restart := leader.Advise("job restart", fsm.Slot{Job: j.Key, Instance: instance})
 	switch {
-	case inst.Wanted == core.Scheduled:
+	case inst.Wanted == fsm.Scheduled:
 		return explainSchedule(j, v1.CauseNotStarted, "has not run yet; ")
 	case rollsForward && instance < u.To && slices.Contains(u.Order[u.Next:], instance):
-		return core.Causef(v1.CauseNotStarted, "not started yet: waiting for the update to revision %d (%s)", u.Revision, u.Status)
-	case inst.Wanted == core.Absent:
-		return core.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")
+		return leader.Causef(v1.CauseNotStarted, "not started yet: waiting for the update to revision %d (%s)", u.Revision, u.Status)
+	case inst.Wanted == fsm.Absent:
+		return leader.Causef(v1.CauseNoHost, "not running: the job has more instances than hosts")
 	case j.Cron != nil:
 		return explainSchedule(j, v1.CauseNotStarted, "not running; ")
-	case inst.Wanted == core.Done:
-		return core.Causef(v1.CauseNoResult, "the result is unknown, because an older scheduler has discarded it; run %q to repeat the instance", restart)
+	case inst.Wanted == fsm.Done:
+		return leader.Causef(v1.CauseNoResult, "the result is unknown, because an older scheduler has discarded it; run %q to repeat the instance", restart)
 	case u != nil:
-		return core.Causef(v1.CauseStopped, "not running, unless the update starts it")
+		return leader.Causef(v1.CauseStopped, "not running, unless the update starts it")
 	}
-	return core.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, restart)
+	return leader.Causef(v1.CauseStopped, "not running (%s); run %q to start it", inst.Wanted, restart)
 }
 
 // explainSchedule returns a cause that describes the schedule of a cron job.
-func explainSchedule(j *core.Job, code, prefix string) v1.Cause {
+func explainSchedule(j *fsm.Job, code, prefix string) v1.Cause {
 	cause := v1.Cause{Code: code, Message: prefix + "cron schedule: " + describeSchedule(j)}
 	if j.Cron != nil && j.Cron.Suspended != "" {
-		return withCommand(cause, core.Advise("cron resume", j.Key))
+		return withCommand(cause, leader.Advise("cron resume", j.Key))
 	}
 	return cause
 }
 
 // withCommand adds a command that the message of a cause does not quote.
-func withCommand(cause v1.Cause, command core.Command) v1.Cause {
+func withCommand(cause v1.Cause, command leader.Command) v1.Cause {
 	cause.Commands = append(cause.Commands, string(command))
 	return cause
 }
@@ -279,7 +277,7 @@ func lacksOffers(v *v1.Vetoes) bool {
 }
 
 // findVetoes asks the leader why a pending task fits on no agent.
-func (s *Service) findVetoes(ctx context.Context, t *core.Task, preemptionSuspended bool) (*v1.Vetoes, error) {
+func (s *Service) findVetoes(ctx context.Context, t *fsm.Task, preemptionSuspended bool) (*v1.Vetoes, error) {
 	placeVetoes, err := s.config.Loop.Vetoes(ctx, t)
 	if err != nil {
 		return nil, s.node.classify(err)
@@ -289,9 +287,9 @@ func (s *Service) findVetoes(ctx context.Context, t *core.Task, preemptionSuspen
 		vetoes.PreemptionSuspended = true
 		return vetoes, nil
 	}
-	s.store.View(func(state *core.State) {
+	s.store.View(func(state *fsm.State) {
 		if j := state.Jobs[t.Job]; j != nil && j.Configs[t.Revision] != nil {
-			vetoes.Yield, vetoes.Spared = state.CountPreemptible(t, time.Now(), placeVetoes.Unsuitable)
+			vetoes.Yield, vetoes.Spared = leader.CountPreemptible(state, t, time.Now(), placeVetoes.Unsuitable)
 		}
 	})
 	return vetoes, nil
@@ -310,10 +308,10 @@ func convertVetoes(p place.Vetoes) *v1.Vetoes {
 }
 
 // listHistory explains how the ancestors of an instance's task terminated.
-func listHistory(st *store.Store, inst *core.Instance, t *core.Task, limit int) (causes []v1.Cause) {
-	st.View(func(state *core.State) {
-		if inst.Avoid != "" && inst.Wanted == core.Runs {
-			causes = append(causes, core.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
+func listHistory(st *store.Store, inst *fsm.Instance, t *fsm.Task, limit int) (causes []v1.Cause) {
+	st.View(func(state *fsm.State) {
+		if inst.Avoid != "" && inst.Wanted == fsm.Runs {
+			causes = append(causes, leader.Causef(v1.CauseAvoidingAgent, "avoiding agent %s, where the previous task terminated", agentName(state, inst.Avoid)))
 		}
 		previous := ""
 		hasDropped := map[string]bool{} // by agent, whose messages differ only in the path of the sandbox
@@ -323,59 +321,62 @@ func listHistory(st *store.Store, inst *core.Instance, t *core.Task, limit int) 
 				return
 			}
 			outcome := string(t.Status) + statusDetail(t)
-			isRepeated := outcome == previous || (t.WasDropped() && hasDropped[t.Agent])
-			hasDropped[t.Agent] = hasDropped[t.Agent] || t.WasDropped()
+			isRepeated := outcome == previous || (leader.WasDropped(t) && hasDropped[t.Agent])
+			hasDropped[t.Agent] = hasDropped[t.Agent] || leader.WasDropped(t)
 			if isRepeated {
 				outcome = string(t.Status) + " in the same way"
 			} else {
 				previous = outcome
 			}
-			causes = append(causes, core.Causef(v1.CausePreviousTask, "previous task %s%s %s", t.ID, hostSuffix(t), outcome))
+			causes = append(causes, leader.Causef(v1.CausePreviousTask, "previous task %s%s %s", t.ID, hostSuffix(t), outcome))
 		}
 	})
 	return causes
 }
 
 // explainStatus explains the status of an instance's newest task.
-func explainStatus(j *core.Job, inst *core.Instance, t *core.Task, now time.Time) v1.Cause {
+func explainStatus(j *fsm.Job, inst *fsm.Instance, t *fsm.Task, now time.Time) v1.Cause {
 	status := StatusHeading(t.Status, t.Host) + statusDetail(t)
-	restart := core.Advise("job restart", t.Slot())
+	restart := leader.Advise("job restart", t.Slot())
 	code := v1.CauseStopping
 	switch {
-	case inst.Wanted == core.Stopped && j.Scheduled():
-		return core.Causef(v1.CauseStopped, "%s; the instance starts again with the next cron run", status)
-	case inst.Wanted == core.Stopped && j.Cron != nil:
+	case inst.Wanted == fsm.Stopped && j.Scheduled():
+		return leader.Causef(v1.CauseStopped, "%s; the instance starts again with the next cron run", status)
+	case inst.Wanted == fsm.Stopped && j.Cron != nil:
 		return explainSchedule(j, v1.CauseStopped, status+"; ")
-	case inst.Wanted == core.Stopped && j.Update != nil:
-		return core.Causef(v1.CauseStopped, "%s; the instance stays stopped unless the update starts it", status)
-	case inst.Wanted == core.Stopped:
-		return withCommand(core.Causef(v1.CauseStopped, "%s; the instance stays stopped until it is restarted", status), restart)
-	case inst.Wanted == core.Absent:
-		return core.Causef(v1.CauseNoHost, "%s; the job runs one instance per host, and there are fewer hosts now", status)
-	case inst.Wanted == core.Done && t.Status == core.TaskFinished:
-		return core.Causef(v1.CauseComplete, "%s; the instance is complete", status)
-	case inst.Wanted == core.Done && j.Cron != nil:
-		return core.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures) in this cron run", status)
-	case inst.Wanted == core.Done:
-		return withCommand(core.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures), so the instance stays stopped until it is restarted", status), restart)
-	case t.Status == core.TaskThrottled:
-		return core.Causef(v1.CauseThrottled, "%s; retrying in %v", status, max(0, t.Until.Sub(now)).Round(time.Second))
-	case t.Status == core.TaskPending:
-		return core.Causef(v1.CausePending, "%s; waiting for an agent with enough capacity", status)
-	case t.Status == core.TaskAssigned, t.Status == core.TaskStarting:
+	case inst.Wanted == fsm.Stopped && j.Update != nil:
+		return leader.Causef(v1.CauseStopped, "%s; the instance stays stopped unless the update starts it", status)
+	case inst.Wanted == fsm.Stopped:
+		return withCommand(leader.Causef(v1.CauseStopped, "%s; the instance stays stopped until it is restarted", status), restart)
+	case inst.Wanted == fsm.Absent:
+		return leader.Causef(v1.CauseNoHost, "%s; the job runs one instance per host, and there are fewer hosts now", status)
+	case inst.Wanted == fsm.Done && t.Status == fsm.TaskFinished:
+		return leader.Causef(v1.CauseComplete, "%s; the instance is complete", status)
+	case inst.Wanted == fsm.Done && j.Cron != nil && t.FromBackup:
+		return leader.Causef(v1.CauseNoResult, "%s; the result is unknown, and the run is not retried, because it may have finished before a backup was restored; if it has not, run %q",
+			status, leader.Advise("cron start", j.Key))
+	case inst.Wanted == fsm.Done && j.Cron != nil:
+		return leader.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures) in this cron run", status)
+	case inst.Wanted == fsm.Done:
+		return withCommand(leader.Causef(v1.CauseNoRetries, "%s; no retries left (max_task_failures), so the instance stays stopped until it is restarted", status), restart)
+	case t.Status == fsm.TaskThrottled:
+		return leader.Causef(v1.CauseThrottled, "%s; retrying in %v", status, max(0, t.Until.Sub(now)).Round(time.Second))
+	case t.Status == fsm.TaskPending:
+		return leader.Causef(v1.CausePending, "%s; waiting for an agent with enough capacity", status)
+	case t.Status == fsm.TaskAssigned, t.Status == fsm.TaskStarting:
 		code = v1.CauseStarting
-	case t.Status == core.TaskPartitioned:
+	case t.Status == fsm.TaskPartitioned:
 		code = v1.CauseUnreachable
 	case t.Ready():
 		code = v1.CauseReady
-	case t.Status == core.TaskRunning:
+	case t.Status == fsm.TaskRunning:
 		code = v1.CauseNotReady
 	}
 	return v1.Cause{Code: code, Message: status}
 }
 
 // StatusHeading returns how the cause that explains a status begins. host may be empty.
-func StatusHeading(status core.Status, host string) string {
+func StatusHeading(status fsm.Status, host string) string {
 	if host == "" {
 		return string(status)
 	}
@@ -383,14 +384,14 @@ func StatusHeading(status core.Status, host string) string {
 }
 
 // agentName returns the host name of an agent, or its ID if the name is unknown.
-func agentName(state *core.State, id string) string {
+func agentName(state *fsm.State, id string) string {
 	if a := state.Agents[id]; a != nil && a.Host != "" {
 		return a.Host
 	}
 	return id
 }
 
-func hostSuffix(t *core.Task) string {
+func hostSuffix(t *fsm.Task) string {
 	if t.Host == "" {
 		return ""
 	}
@@ -399,9 +400,9 @@ func hostSuffix(t *core.Task) string {
 
 // isBeingFetched reports whether a task's executor is running but has not started its supervisor,
 // which it does after fetching images and artifacts.
-func isBeingFetched(t *core.Task) bool {
-	return t.Status == core.TaskStarting && t.Health != nil && t.Health.HasCause(health.CauseStarting)
+func isBeingFetched(t *fsm.Task) bool {
+	return t.Status == fsm.TaskStarting && t.Health != nil && t.Health.Cause == health.CauseStarting
 }
 
 // isStarting reports whether a task, which may be nil, is wanted and has yet to run.
-func isStarting(t *core.Task) bool { return t != nil && t.Ran.IsZero() && t.KillReason == "" }
+func isStarting(t *fsm.Task) bool { return t != nil && t.Ran.IsZero() && t.KillReason == "" }

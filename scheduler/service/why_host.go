@@ -4,10 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -35,7 +36,7 @@ type inspection struct {
 
 // Inspect is like Why, but adds what the hosts know, which status updates cannot carry without
 // polling. For a whole job, it also adds notes on recent failures and placement. Nothing is stored.
-func (s *Service) Inspect(ctx context.Context, p Principal, key core.Key, selected int) (v1.Why, error) {
+func (s *Service) Inspect(ctx context.Context, p Principal, key fsm.Key, selected int) (v1.Why, error) {
 	why, err := s.Why(ctx, p, key, selected)
 	if err != nil {
 		return v1.Why{}, err
@@ -44,14 +45,19 @@ func (s *Service) Inspect(ctx context.Context, p Principal, key core.Key, select
 		why.Details = append(why.Details, s.listNotes(ctx, p, key)...)
 	}
 	var inspections []*inspection
-	s.store.View(func(state *core.State) { inspections = selectInspections(state, &why) })
+	s.store.View(func(state *fsm.State) { inspections = selectInspections(state, &why) })
 	byTask := map[string]*inspection{}
 	for _, i := range inspections {
 		byTask[i.Task] = i
 	}
+	var secrets []v1.Cause
+	var wg sync.WaitGroup
+	wg.Go(func() { secrets = s.explainSecrets(ctx, key, selected) })
 	failed := queryHosts(ctx, s.usageSlots, byTask, func(ctx context.Context, _ string, i *inspection) error {
 		return s.inspectTask(ctx, p, i)
 	})
+	wg.Wait()
+	why.Details = append(why.Details, redacted(p, key, secrets)...)
 	asked := map[string]bool{}
 	for _, i := range inspections {
 		if i.asked {
@@ -74,7 +80,7 @@ func (s *Service) Inspect(ctx context.Context, p Principal, key core.Key, select
 
 // selectInspections returns the running or failed tasks of the instances that why lists and, if it
 // is about the whole job, continues with the other instances.
-func selectInspections(state *core.State, why *v1.Why) (selected []*inspection) {
+func selectInspections(state *fsm.State, why *v1.Why) (selected []*inspection) {
 	var instances []int
 	for _, i := range why.Instances {
 		instances = append(instances, i.Instance)
@@ -83,13 +89,13 @@ func selectInspections(state *core.State, why *v1.Why) (selected []*inspection) 
 		instances = append(instances, i)
 	}
 	for position, instance := range instances {
-		inst := state.Instances[core.Slot{Job: core.Key(why.Job), Instance: instance}]
+		inst := state.Instances[fsm.Slot{Job: fsm.Key(why.Job), Instance: instance}]
 		isDuplicate := slices.ContainsFunc(selected, func(i *inspection) bool { return i.Instance == instance })
 		if isDuplicate || inst == nil || state.Tasks[inst.Task] == nil {
 			continue
 		}
 		t := TaskWithLog(state, state.Tasks[inst.Task])
-		if t.Agent == "" || (!IsMeasurable(t) && t.Status != core.TaskFailed) {
+		if t.Agent == "" || (!IsMeasurable(t) && t.Status != fsm.TaskFailed) {
 			continue
 		}
 		selected = append(selected, &inspection{

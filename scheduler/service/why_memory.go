@@ -2,9 +2,9 @@ package service
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -14,13 +14,13 @@ const memoryHint = "check commands and hooks count toward the container's memory
 
 // needsMemoryHint reports whether a task, which may be nil, has check commands or hooks, and its agent
 // has destroyed its container at the memory limit.
-func needsMemoryHint(state *core.State, t *core.Task) bool {
-	if t == nil || t.Status != core.TaskFailed {
+func needsMemoryHint(state *fsm.State, t *fsm.Task) bool {
+	if t == nil || t.Status != fsm.TaskFailed {
 		return false
 	}
-	// The executor reports the task's own limits with the same reason, but in other words.
-	step := statusStep(t)
-	if step.Reason != "REASON_CONTAINER_LIMITATION_MEMORY" || !strings.HasPrefix(step.Message, "Memory limit exceeded") {
+	// The executor reports the task's own limits with the same reason, but with a final summary.
+	byExecutor := t.Health != nil && t.Health.Why().Kind == health.TaskEnded
+	if byExecutor || statusStep(t).Reason != "REASON_CONTAINER_LIMITATION_MEMORY" {
 		return false
 	}
 	config := state.Config(t)

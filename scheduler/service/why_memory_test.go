@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -32,16 +33,16 @@ func TestMemoryHint(t *testing.T) {
 		f.must(err)
 
 		now := time.Now()
-		propose := func(e core.Event) {
+		propose := func(e fsm.Event) {
 			t.Helper()
 			e.At = now
 			_, err := f.store.Propose(t.Context(), e)
 			f.must(err)
 		}
 		startTask := func() (id string) {
-			f.store.View(func(state *core.State) { id = state.Instances[core.Slot{Job: key}].Task })
-			propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "agent", Host: "host"}})
-			propose(core.Event{Reported: &core.Reported{Task: id, Status: core.TaskRunning}})
+			f.store.View(func(state *fsm.State) { id = state.Instances[fsm.Slot{Job: key}].Task })
+			propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "agent", Host: "host"}})
+			propose(fsm.Event{Reported: &fsm.Reported{Task: id, Status: fsm.TaskRunning}})
 			return id
 		}
 		checkHint := func(when string) {
@@ -55,7 +56,11 @@ func TestMemoryHint(t *testing.T) {
 
 		first := startTask()
 		now = now.Add(time.Hour) // no backoff
-		propose(core.Event{Reported: &core.Reported{Task: first, Status: core.TaskFailed, Reason: "REASON_CONTAINER_LIMITATION_MEMORY", Message: c.message}})
+		failure := fsm.Reported{Task: first, Status: fsm.TaskFailed, Reason: "REASON_CONTAINER_LIMITATION_MEMORY", Message: c.message}
+		if c.message == byExecutor {
+			failure.Health = new(health.Summary{}.Ended(false))
+		}
+		propose(fsm.Event{Reported: &failure})
 		checkHint("while the replacement is pending")
 		startTask()
 		checkHint("once the replacement is ready")

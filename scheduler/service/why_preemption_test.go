@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 
@@ -13,17 +13,17 @@ import (
 func TestWhyOfSuspendedPreemption(t *testing.T) {
 	const reason = "the resources went to another framework"
 	s := newTestService(t)
-	var pending *core.Task
-	s.store.View(func(state *core.State) {
+	var pending *fsm.Task
+	s.store.View(func(state *fsm.State) {
 		for _, pending = range state.Tasks {
 			break
 		}
 	})
 	s.config.Loop = Loop{
-		WaitCauses: func(core.Key) (map[string]v1.Cause, error) {
+		WaitCauses: func(fsm.Key) (map[string]v1.Cause, error) {
 			return map[string]v1.Cause{pending.ID: {Code: v1.CausePreemptionSuspended, Message: reason}}, nil
 		},
-		Vetoes: func(context.Context, *core.Task) (place.Vetoes, error) { return place.Vetoes{Agents: 2}, nil },
+		Vetoes: func(context.Context, *fsm.Task) (place.Vetoes, error) { return place.Vetoes{Agents: 2}, nil },
 	}
 	why, err := s.Why(t.Context(), caller(Deploy).Principal, pending.Job, pending.Instance)
 	if err != nil {

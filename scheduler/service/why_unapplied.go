@@ -3,8 +3,8 @@ package service
 import (
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 // maxNotAppliedCauses is the maximum number of different reports that explainNotApplied returns.
@@ -12,8 +12,8 @@ const maxNotAppliedCauses = 5
 
 // explainNotApplied returns the settings that do not take effect for the selected instance, or for
 // AllInstances. tasks has the task of each instance, or nil. Equal reports share a cause.
-func explainNotApplied(tasks []*core.Task, selected int) (causes []v1.Cause) {
-	var firsts []*core.Task
+func explainNotApplied(tasks []*fsm.Task, selected int) (causes []v1.Cause) {
+	var firsts []*fsm.Task
 	counts := map[string]int{}
 	for i, t := range tasks {
 		if t == nil || !t.Status.Active() || t.NotApplied == "" {

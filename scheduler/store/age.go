@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // Contact with the leader does not prove that a follower is current. After an interruption,
@@ -41,7 +41,7 @@ func (s *Store) ageSince(at time.Time) time.Duration {
 		return hang
 	}
 	if at.IsZero() {
-		s.View(func(state *core.State) { at = state.Now })
+		s.View(func(state *fsm.State) { at = state.Now })
 	}
 	if at.IsZero() {
 		at = s.openedAt

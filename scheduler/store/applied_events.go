@@ -6,16 +6,16 @@ import (
 	"fmt"
 	"sort"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // AppliedEvent is an event that has changed the state. Its cursor is a sequence number that is
 // the same on every node. There are gaps only after Restore.
 type AppliedEvent struct {
-	Cursor  uint64        `json:"cursor"`
-	Event   core.Event    `json:"event"`
-	Tasks   []*core.Task  `json:"tasks,omitempty"`   // tasks that the event created or changed, as of the event
-	Changes []core.Change `json:"changes,omitempty"` // empty until every node supports core.Format 2
+	Cursor  uint64       `json:"cursor"`
+	Event   fsm.Event    `json:"event"`
+	Tasks   []*fsm.Task  `json:"tasks,omitempty"` // tasks that the event created or changed, as of the event
+	Changes []fsm.Change `json:"changes,omitempty"`
 
 	// Own is true if this Store has recorded the event, as the leader. That holds on one node, and not
 	// after its restart, so it tells which node logs the event.
@@ -46,7 +46,7 @@ type eventBuffer struct {
 	size   int // approximate size of events, in bytes
 }
 
-func (b *eventBuffer) add(event core.Event, o *core.Outcome, own bool) {
+func (b *eventBuffer) add(event fsm.Event, o *fsm.Outcome, own bool) {
 	b.last++
 	b.retain(AppliedEvent{Cursor: b.last, Event: event, Tasks: o.Tasks, Changes: o.Changes, Own: own})
 }

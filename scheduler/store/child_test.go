@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -73,7 +73,7 @@ func runChild(encoded string) {
 	for term := range s.Leading() {
 		fmt.Println("leads", term.number)
 		if cfg.PrintEvents {
-			s.View(func(state *core.State) {
+			s.View(func(state *fsm.State) {
 				for id := range state.Requests {
 					fmt.Println("has", id)
 				}
@@ -96,7 +96,7 @@ func reportJoined(s *Store) {
 
 func proposeLoop(t *Term, prefix string) {
 	for i := 0; ; i++ {
-		events := make([]core.Event, 1+i%3)
+		events := make([]fsm.Event, 1+i%3)
 		for n := range events {
 			events[n] = newEvent(fmt.Sprintf("%s-%d-%d", prefix, i, n))
 		}

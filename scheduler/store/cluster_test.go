@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/ports"
 )
 
@@ -46,7 +46,7 @@ func waitForVoters(t testing.TB, leader *Store, n int) {
 }
 
 func eventCount(s *Store) (n int) {
-	s.View(func(state *core.State) { n = len(state.Requests) })
+	s.View(func(state *fsm.State) { n = len(state.Requests) })
 	return n
 }
 

@@ -1,5 +1,5 @@
 // Package store keeps the scheduler's state. It is a replicated log of events, and the
-// core.State that results from them. An event that was acknowledged is on the disks of
+// fsm.State that results from them. An event that was acknowledged is on the disks of
 // a quorum, and is not lost.
 //
 //	Propose ─ events ─▶ raft ─ fsync, here and on a quorum ───▶ State.Apply ─▶ outcomes
@@ -53,7 +53,7 @@
 // ErrOldNodes or ErrUnreadable, only the events with an outcome were recorded. After any other error it
 // is unknown whether the rest was recorded. If it was, it is applied before the next Term
 // begins. A Rejection in an Outcome is not a store error: it is the result from package
-// core.
+// fsm.
 //
 // # Failures of a node
 //
@@ -86,9 +86,10 @@
 //
 // # Nodes of different versions
 //
-// The nodes of a cluster can be upgraded one by one. Propose rejects an event that an older
-// node could not read, with ErrOldNodes (format.go). When all nodes support the newer format,
-// it is recorded in the state, and older nodes are not admitted any more.
+// The nodes of a cluster can be upgraded one by one from the last release. Propose rejects an event
+// that such a node could not read, with ErrOldNodes (format.go). When all nodes support the newer
+// format, it is recorded in the state, and older nodes are not admitted any more. A log of an
+// earlier release is replayed, but takes no event until RequireWritableFormat has upgraded it.
 //
 // # Files
 //
@@ -103,10 +104,9 @@
 // A backup consists of JSON lines: a header, one line for each job, task and so on, and
 // a trailer with the number of lines and a checksum. Restore first reads and checks all of
 // it, while everything else continues. Then it writes the backup to the log, so that all
-// nodes get the same state. Cursors never decrease. Lines may have any length; from format
-// 3 on, a long one is split across log entries.
+// nodes get the same state. Cursors never decrease. Lines may have any length.
 //
-// Out of scope: the meaning of events (core), reading the state of other nodes,
+// Out of scope: the meaning of events (fsm), reading the state of other nodes,
 // and automatic removal of lost nodes, because only an operator knows that a node will
 // not come back.
 package store

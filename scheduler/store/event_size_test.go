@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -14,13 +14,13 @@ func TestRetainedEventsAreBoundedInBytes(t *testing.T) {
 	megabyte := strings.Repeat("x", 1<<20)
 	job := task.Job{Task: task.Task{Processes: []task.Process{{Env: map[string]string{"A": megabyte}}}}}
 	for name, large := range map[string]AppliedEvent{
-		"job":    {Event: core.Event{Created: &core.Created{Job: job}}},
-		"origin": {Event: core.Event{Updated: &core.Updated{Origin: &core.Origin{Sent: []byte(megabyte)}}}},
-		"tasks":  {Tasks: []*core.Task{{Events: []core.Step{{Message: megabyte}}}}},
+		"job":    {Event: fsm.Event{Created: &fsm.Created{Job: job}}},
+		"origin": {Event: fsm.Event{Updated: &fsm.Updated{Origin: &fsm.Origin{Sent: []byte(megabyte)}}}},
+		"tasks":  {Tasks: []*fsm.Task{{Events: []fsm.Step{{Message: megabyte}}}}},
 	} {
 		var n eventBuffer
 		for range 200 {
-			n.add(large.Event, &core.Outcome{Tasks: large.Tasks}, false)
+			n.add(large.Event, &fsm.Outcome{Tasks: large.Tasks}, false)
 			if kept := len(n.events); kept > 64 || kept < min(32, int(n.last)) {
 				t.Fatalf("%s: %d of %d events of 1 MiB are retained", name, kept, n.last)
 			}
@@ -37,7 +37,7 @@ func TestRetainedEventsAreBoundedInBytes(t *testing.T) {
 func TestSmallEventsAreBoundedInNumber(t *testing.T) {
 	var n eventBuffer
 	for range 2*maxRetainedEvents + 1 {
-		n.add(core.Event{Killed: &core.Killed{Job: "a/b/c"}}, &core.Outcome{Tasks: []*core.Task{{Events: make([]core.Step, 5)}}}, false)
+		n.add(fsm.Event{Killed: &fsm.Killed{Job: "a/b/c"}}, &fsm.Outcome{Tasks: []*fsm.Task{{Events: make([]fsm.Step, 5)}}}, false)
 	}
 	if batch, err := n.after(n.last - maxRetainedEvents); len(n.events) != maxRetainedEvents || len(batch) < 100 || err != nil {
 		t.Errorf("%d events are retained, and a batch has %d: %v", len(n.events), len(batch), err)
@@ -46,8 +46,8 @@ func TestSmallEventsAreBoundedInNumber(t *testing.T) {
 
 // A node that starts from a snapshot has to drop the same events as one that kept running.
 func TestSnapshotRestoresSizeOfEvents(t *testing.T) {
-	before := snapshotState{state: new(core.State)}
-	before.recent.add(core.Event{Killed: &core.Killed{Job: "a/b/c", Reason: strings.Repeat("x", 1000)}}, &core.Outcome{}, false)
+	before := snapshotState{state: new(fsm.State)}
+	before.recent.add(fsm.Event{Killed: &fsm.Killed{Job: "a/b/c", Reason: strings.Repeat("x", 1000)}}, &fsm.Outcome{}, false)
 	var snapshot bytes.Buffer
 	if err := before.write(&snapshot, true); err != nil {
 		t.Fatal(err)

@@ -112,7 +112,7 @@ func (s *Store) foundFromList(ctx context.Context) (founded bool, _ error) {
 			case err != nil:
 				obstacles[i] = fmt.Sprintf("%s does not respond (%s)", address, oneLine(err))
 			case resp.EmptyWithJoin == nil:
-				obstacles[i] = address + " belongs to a cluster, has no join list, or runs an older version"
+				obstacles[i] = address + " belongs to a cluster, or has no join list"
 			case !slices.Equal(resp.EmptyWithJoin, list):
 				obstacles[i] = fmt.Sprintf("%s has a different join list (%s)", address, strings.Join(resp.EmptyWithJoin, ", "))
 			}

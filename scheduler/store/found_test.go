@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // listConfigs is like configs, but every node has the same join list of all nodes.
@@ -241,7 +241,7 @@ func TestLateCallStopsOnlyUnusedFounder(t *testing.T) {
 			}
 		}},
 		"a rejected change": {stops: true, act: func(t *testing.T, s *Store, _ *Term) {
-			outcomes, err := s.Propose(t.Context(), core.Event{At: time.Now(), Killed: &core.Killed{Job: "no/such/job"}})
+			outcomes, err := s.Propose(t.Context(), fsm.Event{At: time.Now(), Killed: &fsm.Killed{Job: "no/such/job"}})
 			if err != nil || outcomes[0].Rejection == nil {
 				t.Fatal(outcomes, err)
 			}

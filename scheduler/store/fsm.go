@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // stateMachine implements raft.FSM: it applies the log to the state. Raft calls its methods
@@ -25,6 +25,8 @@ type stateMachine struct {
 	err       error  // the error that stop was called with
 	grown     growth // growth of the log since the last snapshot
 	threshold int64  // size of grown, in bytes, above which snapshotDue is signaled
+
+	observer atomic.Pointer[observer] // see Store.Observe
 
 	wakeMu sync.Mutex    // guards wake; lock it before mu, never after
 	wake   chan struct{} // closed at the next event; nil if no goroutine waits
@@ -45,13 +47,13 @@ type growth struct {
 }
 
 func newStateMachine(config *Config, onFailure func(error)) *stateMachine {
-	return &stateMachine{config: config, onFailure: onFailure, current: snapshotState{state: new(core.State)}, threshold: snapshotBytes, snapshotDue: make(chan struct{}, 1)}
+	return &stateMachine{config: config, onFailure: onFailure, current: snapshotState{state: new(fsm.State)}, threshold: snapshotBytes, snapshotDue: make(chan struct{}, 1)}
 }
 
 // errStaleTerm is the result of events that were proposed in an earlier Term.
 var errStaleTerm = errors.New("a newer term has started")
 
-// ApplyBatch returns the result of each entry: []core.Outcome, the number of a term, nil,
+// ApplyBatch returns the result of each entry: []fsm.Outcome, the number of a term, nil,
 // or an error.
 func (m *stateMachine) ApplyBatch(logs []*raft.Log) []any {
 	entries := make([]entry, len(logs))
@@ -120,7 +122,7 @@ func (m *stateMachine) apply(log *raft.Log, e entry, decodeErr error) any {
 		return errStaleTerm
 	}
 	_, own := m.ownTerms.Load(log.Term)
-	outcomes := make([]core.Outcome, len(e.Events))
+	outcomes := make([]fsm.Outcome, len(e.Events))
 	for i, event := range e.Events {
 		if i > 0 && i%eventsPerLock == 0 { // the state is consistent after each event, so let waiting readers in
 			m.mu.Unlock()
@@ -135,6 +137,7 @@ func (m *stateMachine) apply(log *raft.Log, e entry, decodeErr error) any {
 			m.config.Log.Error(panicked.Error(), logging.Stack, string(panicked.Stack))
 			return m.fail(panicked)
 		}
+		m.observer.Load().notify(m.current.state, &outcomes[i].Delta)
 		if e.Term == 0 && outcomes[i].Rejection == nil && isUserChange(&event) {
 			m.used.Store(true)
 		}
@@ -148,7 +151,7 @@ func (m *stateMachine) apply(log *raft.Log, e entry, decodeErr error) any {
 // isUserChange reports whether an event that was proposed outside a Term comes from a user. The
 // scheduler itself proposes upgrades, and the maintenance that the Mesos master announces. An
 // activation only undoes a drain.
-func isUserChange(e *core.Event) bool {
+func isUserChange(e *fsm.Event) bool {
 	announced := e.Drained != nil && e.Drained.Announced
 	return e.Upgraded == nil && e.Activated == nil && !announced
 }
@@ -186,10 +189,10 @@ func (m *stateMachine) restore(index uint64, p *backupPart) any {
 		return err
 	}
 	if format := m.current.state.Format; format >= 3 && restored.state.Format < format {
-		restored.state.Apply(core.Event{Upgraded: &core.Upgraded{Format: format}}) // repairs state produced under older rules
+		restored.state.Apply(fsm.Event{Upgraded: &fsm.Upgraded{Format: format}}) // repairs state produced under older rules
 	}
 	restored.state.Format = max(restored.state.Format, m.current.state.Format) // the log has entries that need it
-	core.MarkRestored(restored.state)
+	fsm.MarkRestored(restored.state, p.At)
 	m.used.Store(true)
 	m.current.state, m.current.term = restored.state, index
 	m.current.recent.reset(restored.recent.last)

@@ -2,6 +2,6 @@
 
 package store
 
-import "github.com/dewarhq/dewar/scheduler/core"
+import "github.com/dewarhq/dewar/internal/scheduler/fsm"
 
-func applyEvent(s *core.State, e core.Event) core.Outcome { return s.Apply(e) }
+func applyEvent(s *fsm.State, e fsm.Event) fsm.Outcome { return s.Apply(e) }

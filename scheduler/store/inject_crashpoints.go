@@ -2,11 +2,11 @@
 
 package store
 
-import "github.com/dewarhq/dewar/scheduler/core"
+import "github.com/dewarhq/dewar/internal/scheduler/fsm"
 
 // applyEvent lets tests of whole programs inject a bug: a kill with the reason "panic" changes
 // the state and then panics.
-func applyEvent(s *core.State, e core.Event) core.Outcome {
+func applyEvent(s *fsm.State, e fsm.Event) fsm.Outcome {
 	outcome := s.Apply(e)
 	if e.Killed != nil && e.Killed.Reason == "panic" {
 		panic("injected")

@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 // missingEvents returns the acknowledged events that s does not have.
 func missingEvents(s *Store, acks []string) (missing []string) {
-	s.View(func(state *core.State) {
+	s.View(func(state *fsm.State) {
 		for _, id := range acks {
 			if !hasEvent(state, id) {
 				missing = append(missing, id)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -62,7 +62,7 @@ func TestStalledLeaderStepsDown(t *testing.T) {
 	others := []*Store{openPatientFollower(t, configs[1]), openPatientFollower(t, configs[2])}
 	waitForVoters(t, leader, 3)
 
-	leader.View(func(*core.State) { // no entry is applied during a View
+	leader.View(func(*fsm.State) { // no entry is applied during a View
 		leader.startTerm()
 		if leader.HasTerm() {
 			t.Error("HasTerm = true before the Term is recorded")

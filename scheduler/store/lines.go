@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // line is one line of a snapshot or backup. Exactly one of its fields is set. The header is the
@@ -20,7 +20,7 @@ type line struct {
 	Header *header       `json:"dewar,omitempty"`
 	Event  *AppliedEvent `json:"news,omitempty"` // only in snapshots
 	End    *trailer      `json:"end,omitempty"`
-	core.Record
+	fsm.Record
 }
 
 type header struct {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // A new format may change only the rules of Apply, and add no field that would fail to decode. This version
@@ -20,7 +20,7 @@ type newerFormatError struct {
 }
 
 func (e *newerFormatError) Error() string {
-	return fmt.Sprintf("it has format %d, but this version supports only formats up to %d; use a newer release of dewar-scheduler", e.format, core.Format)
+	return fmt.Sprintf("it has format %d, but this version supports only formats up to %d; use a newer release of dewar-scheduler", e.format, fsm.Format)
 }
 
 func isNewerFormat(err error) bool {
@@ -43,14 +43,14 @@ func checkEntryFormat(data []byte) error {
 	}
 	var e struct {
 		Events []struct {
-			Upgraded core.Upgraded `json:"upgraded"`
+			Upgraded fsm.Upgraded `json:"upgraded"`
 		} `json:"events"`
 	}
 	if json.Unmarshal(data[checksumSize:], &e) != nil {
 		return nil
 	}
 	for _, event := range e.Events {
-		if event.Upgraded.Format > core.Format {
+		if event.Upgraded.Format > fsm.Format {
 			return &newerFormatError{format: event.Upgraded.Format}
 		}
 	}
@@ -64,7 +64,7 @@ func checkSnapshotFormat(firstRecord []byte) error {
 			Version int `json:"version"`
 		} `json:"state"`
 	}
-	if json.Unmarshal(firstRecord, &r) == nil && r.State.Version > core.Format {
+	if json.Unmarshal(firstRecord, &r) == nil && r.State.Version > fsm.Format {
 		return &newerFormatError{format: r.State.Version}
 	}
 	return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"runtime/debug"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // PanicError reports that applying an event panicked. The event is already in the log, so it
@@ -14,9 +14,9 @@ type PanicError struct {
 	Position int    // of the event in the entry, from 1
 	Events   int    // number of events in the entry
 
-	Event core.Event
-	Job   core.Key   // the job that Event refers to; "" if there is none
-	Timer *core.Task // if not nil, Event only triggered this task's timer, which panicked
+	Event fsm.Event
+	Job   fsm.Key   // the job that Event refers to; "" if there is none
+	Timer *fsm.Task // if not nil, Event only triggered this task's timer, which panicked
 
 	Value any // the argument of panic
 	Stack []byte
@@ -42,12 +42,12 @@ func (e *PanicError) Describe() string {
 	return fmt.Sprintf("log entry %d, event %d of %d (%s)", e.Index, e.Position, e.Events, details)
 }
 
-// applyFunc is core.State.Apply, or a wrapper of it.
-type applyFunc = func(*core.State, core.Event) core.Outcome
+// applyFunc is fsm.State.Apply, or a wrapper of it.
+type applyFunc = func(*fsm.State, fsm.Event) fsm.Outcome
 
 // tryApply applies an event, and returns a panic as an error without its position in the log.
 // After a panic the state is inconsistent, and must be discarded.
-func tryApply(apply applyFunc, s *core.State, e core.Event) (_ core.Outcome, err *PanicError) {
+func tryApply(apply applyFunc, s *fsm.State, e fsm.Event) (_ fsm.Outcome, err *PanicError) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = &PanicError{Event: e, Job: s.JobOf(&e), Timer: s.FiringTimer(), Value: value, Stack: debug.Stack()}

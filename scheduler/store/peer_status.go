@@ -19,15 +19,15 @@ type Peer struct {
 	Leader  bool   // whether it is the leader, as far as this node knows
 	Applied uint64 // index of the last log entry that it has applied
 	Lag     uint64 // number of entries that another node has applied and this one has not
-	Disk    *Disk  // nil if unknown: the node is unreachable, or of an older version
-	Format  int    // the newest core.Format that the node supports
-	Version string // of its program; empty if the node is unreachable, or too old to report it
+	Disk    *Disk  // nil if the node is unreachable
+	Format  int    // the newest fsm.Format that the node supports
+	Version string // of its program; empty if the node is unreachable
 	Trouble string // why the node is unreachable; empty if it responded
 
-	Certificate *mtls.Status // nil if the node has none, is unreachable, or is too old to report it
+	Certificate *mtls.Status // nil if the node has none, or is unreachable
 
 	Stall   string      // its StallError; empty if it has none
-	LastLog LogPosition // zero if the node knows a leader, is unreachable, or is too old to report it
+	LastLog LogPosition // zero if the node knows a leader, or is unreachable
 	Ready   bool        // the result of its Ready; known only if LastLog is set
 }
 

@@ -28,8 +28,8 @@ type peerRequest struct {
 type peerResponse struct {
 	Node
 	Applied uint64 `json:"applied"`
-	Format  int    `json:"format,omitempty"` // the newest core.Format that the node supports; 0 from versions that do not report it
-	Disk    *Disk  `json:"disk,omitempty"`   // nil from versions that do not report it
+	Format  int    `json:"format,omitempty"` // the newest fsm.Format that the node supports
+	Disk    *Disk  `json:"disk,omitempty"`
 	Version string `json:"version,omitempty"`
 	Leader  string `json:"leader,omitempty"` // address of the leader, if the request must be sent there
 	Error   string `json:"error,omitempty"`
@@ -37,14 +37,13 @@ type peerResponse struct {
 	Certificate *mtls.Status `json:"certificate,omitempty"`
 	Staleness   Staleness    `json:"staleness,omitzero"`
 
-	ReachesMaster bool `json:"reaches_master,omitempty"` // false from versions that do not probe it
+	ReachesMaster bool `json:"reaches_master,omitempty"`
 
 	Stall   string      `json:"stall,omitempty"`
 	LastLog LogPosition `json:"last_log,omitzero"`
 	Ready   bool        `json:"ready,omitempty"`
 
-	// EmptyWithJoin is the node's join list while it has no state. Older versions never set it, so they
-	// count as having state.
+	// EmptyWithJoin is the node's join list while it has no state.
 	EmptyWithJoin []string `json:"empty_with_join,omitempty"`
 }
 

@@ -9,13 +9,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
 // Recovery is the state of a stopped node without the events and timers that panic.
 type Recovery struct {
-	State *core.State
+	State *fsm.State
 	Index uint64 // of the last log entry
 
 	Skipped  []*PanicError // events that were left out
@@ -45,11 +45,11 @@ const (
 // An event that panics is left out, and has no effect at all. If a timer that it triggers
 // panics, the timer is canceled instead, because every later event would trigger it again.
 // The jobs in withoutJobs are removed from the result.
-func Recover(dir string, withoutJobs []core.Key) (*Recovery, error) {
+func Recover(dir string, withoutJobs []fsm.Key) (*Recovery, error) {
 	return recoverState(dir, withoutJobs, applyEvent)
 }
 
-func recoverState(dir string, withoutJobs []core.Key, apply applyFunc) (*Recovery, error) {
+func recoverState(dir string, withoutJobs []fsm.Key, apply applyFunc) (*Recovery, error) {
 	node, err := openOffline(dir)
 	if err != nil {
 		return nil, err
@@ -91,9 +91,9 @@ type replayer struct {
 	Recovery
 	apply applyFunc
 
-	current    *core.State  // the state that events are applied to; a restore in the log replaces it
-	checkpoint *core.State  // an earlier copy of current
-	applied    []core.Event // the events since checkpoint
+	current    *fsm.State  // the state that events are applied to; a restore in the log replaces it
+	checkpoint *fsm.State  // an earlier copy of current
+	applied    []fsm.Event // the events since checkpoint
 
 	log      *raft.Log // the entry that is being applied
 	position int       // of the current event in it, from 1
@@ -102,7 +102,7 @@ type replayer struct {
 func (r *replayer) beginEntry(log *raft.Log) { r.log, r.position = log, 0 }
 
 // applyOrSkip is the applyFunc of a replay. It does not panic.
-func (r *replayer) applyOrSkip(s *core.State, e core.Event) core.Outcome {
+func (r *replayer) applyOrSkip(s *fsm.State, e fsm.Event) fsm.Outcome {
 	if s != r.current || len(r.applied) == checkpointInterval {
 		r.current, r.checkpoint, r.applied = s, s.Copy(), nil
 	}
@@ -122,7 +122,7 @@ func (r *replayer) applyOrSkip(s *core.State, e core.Event) core.Outcome {
 		if panicked.Timer == nil || !r.checkpoint.CancelTimer(panicked.Timer.ID, e.At) {
 			r.Skipped = append(r.Skipped, panicked)
 			*s = *r.checkpoint.Copy()
-			return core.Outcome{Rejection: &core.RejectedError{Kind: core.Invalid, Message: panicked.Error()}}
+			return fsm.Outcome{Rejection: &fsm.RejectedError{Kind: fsm.Invalid, Message: panicked.Error()}}
 		}
 		r.Canceled = append(r.Canceled, panicked)
 		*s = *r.checkpoint.Copy()
@@ -130,11 +130,11 @@ func (r *replayer) applyOrSkip(s *core.State, e core.Event) core.Outcome {
 }
 
 // count updates the totals for an event that did not panic.
-func (r *replayer) count(e *core.Event, refusal *core.RejectedError) {
+func (r *replayer) count(e *fsm.Event, refusal *fsm.RejectedError) {
 	switch {
 	case refusal == nil && len(r.Skipped)+len(r.Canceled) > 0:
 		r.Later++
-	case refusal != nil && refusal.Kind == core.Missing && e.Assigned != nil && len(r.Skipped) > 0:
+	case refusal != nil && refusal.Kind == fsm.Missing && e.Assigned != nil && len(r.Skipped) > 0:
 		r.UnknownLaunches++
 	}
 }
@@ -153,7 +153,7 @@ func (r *replayer) cancelUpcomingTimers(now time.Time) {
 	if r.State.Now.After(now) {
 		now = r.State.Now
 	}
-	wake := core.Event{At: now.Add(timerHorizon), Woken: &core.Woken{}}
+	wake := fsm.Event{At: now.Add(timerHorizon), Woken: &fsm.Woken{}}
 	for {
 		_, panicked := tryApply(r.apply, r.State.Copy(), wake)
 		if panicked == nil {

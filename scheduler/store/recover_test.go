@@ -18,12 +18,12 @@ import (
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // panicOnBug panics for events by the user "bug", after they have changed the state.
-func panicOnBug(s *core.State, e core.Event) core.Outcome {
+func panicOnBug(s *fsm.State, e fsm.Event) fsm.Outcome {
 	outcome := s.Apply(e)
 	if e.By == "bug" {
 		panic("injected")
@@ -31,11 +31,11 @@ func panicOnBug(s *core.State, e core.Event) core.Outcome {
 	return outcome
 }
 
-func createEvent(name string, instances int) core.Event {
-	return core.Event{At: time.Unix(1, 0).UTC(), Created: &core.Created{Job: testService(name, instances, "true")}}
+func createEvent(name string, instances int) fsm.Event {
+	return fsm.Event{At: time.Unix(1, 0).UTC(), Created: &fsm.Created{Job: testService(name, instances, "true")}}
 }
 
-func withBug(e core.Event) core.Event {
+func withBug(e fsm.Event) fsm.Event {
 	e.By = "bug"
 	return e
 }
@@ -88,7 +88,7 @@ func fingerprint(t *testing.T, dir string) string {
 }
 
 // mustRecover also checks that the directory is not changed.
-func mustRecover(t *testing.T, c Config, withoutJobs ...core.Key) (*Recovery, *bytes.Buffer) {
+func mustRecover(t *testing.T, c Config, withoutJobs ...fsm.Key) (*Recovery, *bytes.Buffer) {
 	t.Helper()
 	before := fingerprint(t, c.Dir)
 	r, err := recoverState(c.Dir, withoutJobs, c.apply)
@@ -105,7 +105,7 @@ func mustRecover(t *testing.T, c Config, withoutJobs ...core.Key) (*Recovery, *b
 	return r, &backup
 }
 
-func checkJobs(t *testing.T, s *core.State, want string) {
+func checkJobs(t *testing.T, s *fsm.State, want string) {
 	t.Helper()
 	if got := fmt.Sprint(slices.Sorted(maps.Keys(s.Jobs))); got != want {
 		t.Errorf("jobs = %s, want %s", got, want)
@@ -148,7 +148,7 @@ func TestRecoverThreeNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		mustPropose(t, nodes[0], createEvent("log", 1))
-		batch := []core.Event{createEvent("before", 1), withBug(core.Event{Killed: &core.Killed{Job: "r/e/snapshot"}}), createEvent("between", 1), withBug(createEvent("bad", 3)), createEvent("after", 1)}
+		batch := []fsm.Event{createEvent("before", 1), withBug(fsm.Event{Killed: &fsm.Killed{Job: "r/e/snapshot"}}), createEvent("between", 1), withBug(createEvent("bad", 3)), createEvent("after", 1)}
 		want := stateOf(nodes[0])
 		for _, i := range []int{0, 2, 4} {
 			e, err := decodeEvent(batch[i])
@@ -198,12 +198,12 @@ func TestRecoverThreeNodes(t *testing.T) {
 }
 
 // decodeEvent returns an event as a node reads it from the log.
-func decodeEvent(e core.Event) (core.Event, error) {
+func decodeEvent(e fsm.Event) (fsm.Event, error) {
 	data, err := json.Marshal(e)
 	if err != nil {
 		return e, err
 	}
-	var decoded core.Event
+	var decoded fsm.Event
 	err = unmarshalStrict(data, &decoded)
 	return decoded, err
 }
@@ -223,9 +223,9 @@ func TestRecoverWholeLog(t *testing.T) {
 	waitForTerm(t, s)
 	mustClose(t, s)
 	appendUncommitted(t, c.Dir,
-		entry{Events: []core.Event{withBug(createEvent("bad", 1))}},
-		entry{Events: []core.Event{createEvent("stale", 1)}, Term: 1},
-		entry{Events: []core.Event{createEvent("uncommitted", 1), {Assigned: &core.Assigned{Task: "r-e-bad-0-x", Agent: "a"}}}})
+		entry{Events: []fsm.Event{withBug(createEvent("bad", 1))}},
+		entry{Events: []fsm.Event{createEvent("stale", 1)}, Term: 1},
+		entry{Events: []fsm.Event{createEvent("uncommitted", 1), {Assigned: &fsm.Assigned{Task: "r-e-bad-0-x", Agent: "a"}}}})
 
 	s = mustOpen(t, c)
 	if p := waitForPanic(t, s); !s.Replayed(p.Index) {
@@ -239,14 +239,14 @@ func TestRecoverWholeLog(t *testing.T) {
 	}
 	r, _ = mustRecover(t, c, "r/e/restored")
 	checkJobs(t, r.State, "[r/e/uncommitted]")
-	if _, err := recoverState(c.Dir, []core.Key{"r/e/typo"}, c.apply); err == nil {
+	if _, err := recoverState(c.Dir, []fsm.Key{"r/e/typo"}, c.apply); err == nil {
 		t.Error("recoverState with an unknown job succeeded")
 	}
 }
 
 // panicInTimers makes the real timers of job r/e/bad panic, by removing its configuration
 // when one is due.
-func panicInTimers(s *core.State, e core.Event) core.Outcome {
+func panicInTimers(s *fsm.State, e fsm.Event) fsm.Outcome {
 	for _, t := range s.Tasks {
 		if t.Job == "r/e/bad" && !t.Until.IsZero() && !t.Until.After(e.At) {
 			job := *s.Jobs[t.Job]
@@ -265,16 +265,16 @@ func TestRecoverFromTimer(t *testing.T) {
 	waitForTerm(t, s)
 	mustPropose(t, s, createEvent("bad", 2), createEvent("good", 1))
 	begin := time.Now().UTC()
-	taskOf := func(job core.Key, instance int) string {
-		return stateOf(s).Instances[core.Slot{Job: job, Instance: instance}].Task
+	taskOf := func(job fsm.Key, instance int) string {
+		return stateOf(s).Instances[fsm.Slot{Job: job, Instance: instance}].Task
 	}
 	first, second, unaffected := taskOf("r/e/bad", 0), taskOf("r/e/bad", 1), taskOf("r/e/good", 0)
 	for i, id := range []string{first, second, unaffected} { // each times out after five minutes
-		mustPropose(t, s, core.Event{At: begin.Add(time.Duration(i) * time.Minute), Assigned: &core.Assigned{Task: id, Agent: "a"}})
+		mustPropose(t, s, fsm.Event{At: begin.Add(time.Duration(i) * time.Minute), Assigned: &fsm.Assigned{Task: id, Agent: "a"}})
 	}
 	due := begin.Add(5*time.Minute + time.Second)
-	failed := core.Event{At: due, Reported: &core.Reported{Task: unaffected, Status: core.TaskFailed}}
-	if _, err := s.Propose(t.Context(), failed, core.Event{At: due, Woken: &core.Woken{}}); err == nil {
+	failed := fsm.Event{At: due, Reported: &fsm.Reported{Task: unaffected, Status: fsm.TaskFailed}}
+	if _, err := s.Propose(t.Context(), failed, fsm.Event{At: due, Woken: &fsm.Woken{}}); err == nil {
 		t.Fatal("the events were acknowledged")
 	}
 	if p := waitForPanic(t, s); !strings.Contains(p.Error(), "timer of task "+first+" of job r/e/bad") || p.Job != "r/e/good" {
@@ -298,7 +298,7 @@ func TestRecoverFromTimer(t *testing.T) {
 	if r.Upcoming != nil {
 		t.Fatalf("Upcoming = %+v, want nil", r.Upcoming)
 	}
-	if g := r.State.Tasks[unaffected]; g.Status != core.TaskFailed || g.Until.IsZero() {
+	if g := r.State.Tasks[unaffected]; g.Status != fsm.TaskFailed || g.Until.IsZero() {
 		t.Errorf("task of the other job is %s until %v", g.Status, g.Until)
 	}
 	s = mustOpen(t, Config{Dir: t.TempDir(), apply: panicInTimers})
@@ -306,12 +306,12 @@ func TestRecoverFromTimer(t *testing.T) {
 	if err := s.Restore(t.Context(), backup); err != nil {
 		t.Fatal(err)
 	}
-	mustPropose(t, s, core.Event{At: begin.Add(time.Hour), Woken: &core.Woken{}})
+	mustPropose(t, s, fsm.Event{At: begin.Add(time.Hour), Woken: &fsm.Woken{}})
 }
 
 // A backup whose upgrade to the newest format panics does not reach the log.
 func TestRestoreRejectsPanickingUpgrade(t *testing.T) {
-	s := mustOpen(t, Config{Dir: t.TempDir(), apply: func(s *core.State, e core.Event) core.Outcome {
+	s := mustOpen(t, Config{Dir: t.TempDir(), apply: func(s *fsm.State, e fsm.Event) fsm.Outcome {
 		if e.Upgraded != nil {
 			panic("injected")
 		}
@@ -319,7 +319,7 @@ func TestRestoreRejectsPanickingUpgrade(t *testing.T) {
 	}})
 	waitForTerm(t, s)
 	err := s.Restore(t.Context(), bytes.NewReader(backupOf(t, s)))
-	if err == nil || !strings.Contains(err.Error(), "--max-log-format 1") || len(loggedParts(t, s)) > 0 {
+	if err == nil || !strings.Contains(err.Error(), "panic while upgrading") || len(loggedParts(t, s)) > 0 {
 		t.Errorf("got %v, and %d parts in the log", err, len(loggedParts(t, s)))
 	}
 }

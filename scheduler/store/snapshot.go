@@ -8,12 +8,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // snapshotState is everything that results from the log up to some entry.
 type snapshotState struct {
-	state  *core.State
+	state  *fsm.State
 	index  uint64 // index of that entry
 	term   uint64 // index of the entry with which the current Term began
 	leader Node   // the leader of that Term

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // snapshotReader reads and validates a snapshot or a backup chunk by chunk. Lines may have any
@@ -22,11 +22,11 @@ type snapshotReader struct {
 	maxLineBytes int
 	skipped      bool
 
-	result   snapshotState   // without its state, which finish adds
-	records  [][]core.Record // by chunk, because one slice would be copied as it grows
-	partial  []byte          // the beginning of an incomplete line
-	skipping bool            // whether the incomplete line is being skipped
-	sum      uint32          // checksum of the lines so far
+	result   snapshotState  // without its state, which finish adds
+	records  [][]fsm.Record // by chunk, because one slice would be copied as it grows
+	partial  []byte         // the beginning of an incomplete line
+	skipping bool           // whether the incomplete line is being skipped
+	sum      uint32         // checksum of the lines so far
 	lines    int
 	ended    bool
 }
@@ -164,7 +164,7 @@ func (sr *snapshotReader) readRecords(rawLines [][]byte) error {
 	var group errgroup.Group
 	for p := range workers {
 		group.Go(func() error {
-			var decoder core.StrictDecoder
+			var decoder fsm.StrictDecoder
 			for i := len(rawLines) * p / workers; i < len(rawLines)*(p+1)/workers; i++ {
 				if err := decodeStrict(&decoder, rawLines[i], &lines[i]); err != nil {
 					return fmt.Errorf("line %d: %w", sr.lines+i+1, err)
@@ -176,7 +176,7 @@ func (sr *snapshotReader) readRecords(rawLines [][]byte) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	records := make([]core.Record, 0, len(lines))
+	records := make([]fsm.Record, 0, len(lines))
 	for i, l := range lines {
 		switch {
 		case l.Header != nil || l.End != nil:
@@ -219,7 +219,7 @@ func (sr *snapshotReader) finish() (snapshotState, error) {
 	if err := sr.checkComplete(); err != nil {
 		return snapshotState{}, err
 	}
-	state, err := core.Load(func(yield func(core.Record, error) bool) {
+	state, err := fsm.Load(func(yield func(fsm.Record, error) bool) {
 		for _, chunk := range sr.records {
 			for _, record := range chunk {
 				if !yield(record, nil) {

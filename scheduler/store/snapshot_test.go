@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -17,7 +17,7 @@ func TestProposeDuringSnapshot(t *testing.T) {
 	s := mustOpen(t, Config{Dir: t.TempDir()})
 	term := waitForTerm(t, s)
 	for i := range 100 {
-		batch := make([]core.Event, 1000)
+		batch := make([]fsm.Event, 1000)
 		for n := range batch {
 			batch[n] = newEvent(fmt.Sprint(i, "-", n))
 		}
@@ -47,7 +47,7 @@ func TestProposeDuringSnapshot(t *testing.T) {
 		if _, err := term.Propose(context.Background(), newEvent(fmt.Sprint("meanwhile", n))); err != nil {
 			t.Fatal(err)
 		}
-		s.View(func(*core.State) {})
+		s.View(func(*fsm.State) {})
 		longest = max(longest, time.Since(proposedAt))
 	}
 }

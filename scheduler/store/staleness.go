@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 const (
@@ -16,9 +16,9 @@ const (
 // Staleness describes which tasks may differ from the state. It is not in the log, because a log
 // that cannot be written is one of its causes. The zero value means that the state is current.
 type Staleness struct {
-	Since       time.Time          `json:"since,omitzero"`
-	Reason      string             `json:"reason,omitempty"`      // set if all tasks are affected
-	Unconfirmed map[core.Key][]int `json:"unconfirmed,omitempty"` // otherwise, the instances that the master has not confirmed
+	Since       time.Time         `json:"since,omitzero"`
+	Reason      string            `json:"reason,omitempty"`      // set if all tasks are affected
+	Unconfirmed map[fsm.Key][]int `json:"unconfirmed,omitempty"` // otherwise, the instances that the master has not confirmed
 }
 
 // leaderStaleness is the result of a follower's last query.
@@ -32,7 +32,7 @@ type leaderStaleness struct {
 func (s *Store) SetStalenessSource(source func() Staleness) { s.stalenessSource.Store(&source) }
 
 // Staleness reports what may be out of date in a subsequent View, in which it must not be called.
-// A follower queries the leader. A leader of an older version reports nothing.
+// A follower queries the leader.
 func (s *Store) Staleness() Staleness {
 	age := s.Age()
 	if age == 0 {

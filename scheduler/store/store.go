@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // After these errors, only the events of a proposal whose outcomes were returned are
@@ -95,7 +95,7 @@ const maxEventsPerEntry = 1000
 //
 // Propose is for changes by users. The leader's loop uses Term.Propose. If an event requires a
 // format that some node does not support, the error is ErrOldNodes.
-func (s *Store) Propose(ctx context.Context, events ...core.Event) ([]core.Outcome, error) {
+func (s *Store) Propose(ctx context.Context, events ...fsm.Event) ([]fsm.Outcome, error) {
 	for i := range events {
 		if err := s.requireFormat(ctx, events[i].Needs()); err != nil {
 			return nil, err
@@ -104,15 +104,15 @@ func (s *Store) Propose(ctx context.Context, events ...core.Event) ([]core.Outco
 	return s.propose(ctx, 0, events)
 }
 
-func (s *Store) propose(ctx context.Context, term uint64, events []core.Event) ([]core.Outcome, error) {
-	var outcomes []core.Outcome
+func (s *Store) propose(ctx context.Context, term uint64, events []fsm.Event) ([]fsm.Outcome, error) {
+	var outcomes []fsm.Outcome
 	for len(events) > 0 {
 		n := min(len(events), maxEventsPerEntry)
 		result, err := s.record(ctx, entry{Term: term, Events: events[:n]})
 		if err != nil {
 			return outcomes, fmt.Errorf("record events: %w", err)
 		}
-		outcomes = append(outcomes, result.([]core.Outcome)...)
+		outcomes = append(outcomes, result.([]fsm.Outcome)...)
 		events = events[n:]
 	}
 	return outcomes, nil
@@ -216,7 +216,7 @@ func (s *Store) translateError(err error) error {
 // View calls fn with the current state of this node, and returns the cursor of the newest event
 // in it. No event is applied meanwhile, so fn must be fast. It may retain the values that the
 // state's pointers refer to, but must not modify anything.
-func (s *Store) View(fn func(*core.State)) (cursor uint64) {
+func (s *Store) View(fn func(*fsm.State)) (cursor uint64) {
 	s.fsm.mu.RLock()
 	defer s.fsm.mu.RUnlock()
 	fn(s.fsm.current.state)

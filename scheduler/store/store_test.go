@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
 // newEvent returns an event that is always accepted, and whose id the state remembers.
-func newEvent(id string) core.Event {
-	return core.Event{At: time.Unix(1, 0).UTC(), Request: id, Framework: &core.Framework{ID: id}}
+func newEvent(id string) fsm.Event {
+	return fsm.Event{At: time.Unix(1, 0).UTC(), Request: id, Framework: &fsm.Framework{ID: id}}
 }
 
-func hasEvent(state *core.State, id string) bool {
+func hasEvent(state *fsm.State, id string) bool {
 	_, ok := state.Requests[id]
 	return ok
 }
@@ -87,8 +87,8 @@ func TestSingleNode(t *testing.T) {
 func TestUnreadable(t *testing.T) {
 	s := mustOpen(t, Config{Dir: t.TempDir()})
 	waitForTerm(t, s)
-	bad := core.Created{Job: task.Job{Task: task.Task{Processes: []task.Process{{Checks: []task.Check{{}}}}}}}
-	if _, err := s.Propose(t.Context(), core.Event{Created: &bad}); !errors.Is(err, ErrUnreadable) {
+	bad := fsm.Created{Job: task.Job{Task: task.Task{Processes: []task.Process{{Checks: []task.Check{{}}}}}}}
+	if _, err := s.Propose(t.Context(), fsm.Event{Created: &bad}); !errors.Is(err, ErrUnreadable) {
 		t.Errorf("Propose of an undecodable job = %v, want ErrUnreadable", err)
 	}
 	if _, err := s.Propose(t.Context(), newEvent("next")); err != nil {
@@ -97,7 +97,7 @@ func TestUnreadable(t *testing.T) {
 }
 
 func hasEventCount(s *Store, want int) (ok bool) {
-	s.View(func(state *core.State) { ok = len(state.Requests) == want })
+	s.View(func(state *fsm.State) { ok = len(state.Requests) == want })
 	return ok
 }
 

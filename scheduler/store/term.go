@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // Term is a period in which this node is the leader. It begins when every event that was
@@ -40,7 +40,7 @@ func (t *Term) Done() <-chan struct{} { return t.done }
 // Propose is Store.Propose for the loop that leads in this Term. After the end of the
 // Term it returns ErrNotLeading. Events that were being recorded then are applied before
 // the next Term begins, or never.
-func (t *Term) Propose(ctx context.Context, events ...core.Event) ([]core.Outcome, error) {
+func (t *Term) Propose(ctx context.Context, events ...fsm.Event) ([]fsm.Outcome, error) {
 	if t.isDone() {
 		return nil, fmt.Errorf("record events: %w anymore", ErrNotLeading)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // waitForTermEnd waits for the end of a Term.
@@ -71,7 +71,7 @@ func TestConfirmWhileBusy(t *testing.T) {
 	viewStarted, viewDone := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(viewDone)
-		s.View(func(*core.State) { // no entry is applied during a View
+		s.View(func(*fsm.State) { // no entry is applied during a View
 			close(viewStarted)
 			time.Sleep(leaseDuration + 50*time.Millisecond)
 		})

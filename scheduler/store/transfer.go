@@ -79,11 +79,10 @@ func (s *Store) yieldLeadership(ctx context.Context, required int64, backoffs ma
 		if err != nil {
 			s.config.Log.Warn(fmt.Sprintf("transfer leadership to %s: %v", p.ID, err))
 		}
-		if err == nil && p.Disk != nil {
+		if err == nil {
 			delete(backoffs, p.ID)
 			return
 		}
-		// A node that does not report its space may have none, and lose the leadership again.
 		backoff.delay = min(max(2*backoff.delay, minTransferDelay), maxTransferDelay)
 		backoff.until = time.Now().Add(backoff.delay)
 		backoffs[p.ID] = backoff
@@ -118,21 +117,12 @@ func (s *Store) currentVoters(ctx context.Context) []Peer {
 	})
 }
 
-// successors returns the voters that could lead, best first: those that have the required space,
-// then nodes of older versions, which do not report it.
+// successors returns the voters that have the required space, with the least lag first.
 func successors(voters []Peer, required int64) []Peer {
 	peers := slices.DeleteFunc(slices.Clone(voters), func(p Peer) bool {
-		return p.Disk != nil && p.Disk.Free < max(required, p.Disk.Required)+transferMargin
+		return p.Disk == nil || p.Disk.Free < max(required, p.Disk.Required)+transferMargin
 	})
-	rank := func(p Peer) int {
-		if p.Disk == nil {
-			return 1
-		}
-		return 0
-	}
-	slices.SortStableFunc(peers, func(a, b Peer) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Lag, b.Lag))
-	})
+	slices.SortStableFunc(peers, func(a, b Peer) int { return cmp.Compare(a.Lag, b.Lag) })
 	return peers
 }
 

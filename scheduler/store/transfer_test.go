@@ -180,14 +180,13 @@ func TestSuccessors(t *testing.T) {
 		return Peer{Node: Node{ID: id}, Voter: true, Lag: lag, Disk: &Disk{Free: freeMB << 20, Required: reservedBytes}}
 	}
 	peers := []Peer{
-		{Node: Node{ID: "older version"}, Voter: true},
 		peer("short", 8, 0), peer("at the limit", 16, 0), peer("behind", 900, 7), peer("current", 20, 0),
 	}
 	var got []string
 	for _, p := range successors(peers, reservedBytes) {
 		got = append(got, p.ID)
 	}
-	if want := []string{"current", "behind", "older version"}; !slices.Equal(got, want) {
+	if want := []string{"current", "behind"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

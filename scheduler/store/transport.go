@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dewarhq/dewar/internal/accept"
 )
 
 // peerTransport handles the connections between nodes, on one port. A connection begins with a
@@ -77,17 +79,9 @@ func (t *peerTransport) clusterID() string { return t.cluster.Load().(string) }
 // serve accepts connections until Close.
 func (t *peerTransport) serve() {
 	for {
-		conn, err := t.listener.Accept()
-		if errors.Is(err, net.ErrClosed) {
+		conn, err := accept.Next(t.listener, func(err error) { t.config.Log.Error(fmt.Sprintf("accept peer connection: %v", err)) })
+		if err != nil {
 			return
-		}
-		if err != nil { // for example, too many open files
-			t.config.Log.Error(fmt.Sprintf("accept peer connection: %v", err))
-			select {
-			case <-time.After(time.Second):
-			case <-t.ctx.Done():
-			}
-			continue
 		}
 		t.wg.Go(func() {
 			if err := t.handleConn(conn); err != nil {

@@ -8,16 +8,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/since"
 	"github.com/dewarhq/dewar/task"
 )
 
 // A backup of an older format gets the same repairs as the state did when the log was upgraded.
 func TestRestoreUpgradesBackup(t *testing.T) {
-	s := mustOpen(t, Config{Dir: t.TempDir()})
+	s := mustOpen(t, Config{Dir: t.TempDir(), minFormat: 1})
 	waitForTerm(t, s)
 	now := time.Now()
-	propose := func(e core.Event) {
+	propose := func(e fsm.Event) {
 		t.Helper()
 		e.At = now
 		if _, err := s.Propose(t.Context(), e); err != nil {
@@ -25,20 +26,20 @@ func TestRestoreUpgradesBackup(t *testing.T) {
 		}
 	}
 	const key = "www/prod/web"
-	first := func() (wanted core.Wanted) {
-		s.View(func(state *core.State) { wanted = state.Instances[core.Slot{Job: key}].Wanted })
+	first := func() (wanted fsm.Wanted) {
+		s.View(func(state *fsm.State) { wanted = state.Instances[fsm.Slot{Job: key}].Wanted })
 		return wanted
 	}
 	job := task.DefaultJob()
-	job.Role, job.Environment, job.Name = core.Key(key).Parts()
+	job.Role, job.Environment, job.Name = fsm.Key(key).Parts()
 	job.Service, job.Instances = true, 2
-	propose(core.Event{Created: &core.Created{Job: job}})
+	propose(fsm.Event{Created: &fsm.Created{Job: job}})
 	job.Everywhere, job.Instances = true, 1
-	propose(core.Event{Updated: &core.Updated{Job: job}})
+	propose(fsm.Event{Updated: &fsm.Updated{Job: job}})
 	now = now.Add(2 * time.Duration(task.DefaultUpdateConfig().StartTimeout))
-	propose(core.Event{Woken: &core.Woken{}})
-	propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: key, Action: core.Abort}})
-	if got := first(); got != core.Absent {
+	propose(fsm.Event{Woken: &fsm.Woken{}})
+	propose(fsm.Event{UpdateControlled: &fsm.UpdateControlled{Job: key, Action: fsm.Abort}})
+	if got := first(); got != fsm.Absent {
 		t.Fatalf("in format %d the instance is %s, want absent", s.Format(), got)
 	}
 	var backup bytes.Buffer
@@ -52,7 +53,7 @@ func TestRestoreUpgradesBackup(t *testing.T) {
 	if err := s.Restore(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
-	if got := first(); got != core.Runs {
+	if got := first(); got != fsm.Runs {
 		t.Errorf("after the restore the instance is %s, want runs", got)
 	}
 }
@@ -60,14 +61,14 @@ func TestRestoreUpgradesBackup(t *testing.T) {
 // The events in testdata use every field that their format has added. Each is still read without
 // loss, and accepted. An upgraded event begins a new history.
 func TestStoredEvents(t *testing.T) {
-	for format := 3; format <= core.Format; format++ {
+	for format := 3; format <= fsm.Format; format++ {
 		data, err := os.ReadFile(fmt.Sprintf("testdata/events-%d.jsonl", format))
 		if err != nil {
 			t.Fatal(err)
 		}
-		var state core.State
+		var state fsm.State
 		for line := range bytes.Lines(data) {
-			var e core.Event
+			var e fsm.Event
 			if err := unmarshalStrict(line, &e); err != nil {
 				t.Fatal(err)
 			}
@@ -75,11 +76,34 @@ func TestStoredEvents(t *testing.T) {
 				t.Errorf("Encode() = %s, %v, want %s", encoded, err, line)
 			}
 			if e.Upgraded != nil {
-				state = core.State{}
+				state = fsm.State{}
 			}
-			if o := state.Apply(e); o.Rejection != nil || o.Kill != "" {
+			if o := state.Apply(e); o.Rejection != nil || o.Delta.Unwanted.Task != "" {
 				t.Fatalf("Apply(%s) = %+v", line, o)
 			}
+		}
+	}
+}
+
+// A node of the last release stops at a field that it does not know, in an entry or in a snapshot.
+func TestRestoreKeepsLastReleaseFormat(t *testing.T) {
+	backup, err := os.ReadFile(fmt.Sprintf("testdata/backup-%d.jsonl", fsm.LastReleaseFormat))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := mustOpen(t, Config{Dir: t.TempDir(), MaxFormat: fsm.LastReleaseFormat})
+	waitForTerm(t, s)
+	if err := s.Restore(t.Context(), bytes.NewReader(backup)); err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range loggedParts(t, s) {
+		if !part.At.IsZero() {
+			t.Error("the log has the time of the restore")
+		}
+	}
+	for record := range stateOf(s).Records() {
+		if field, format := since.NewestField(&record); format > fsm.LastReleaseFormat {
+			t.Errorf("the state has %s, which requires format %d", field, format)
 		}
 	}
 }

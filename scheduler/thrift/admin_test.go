@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -32,7 +32,7 @@ func TestSeveralConstraintsOnOneAttribute(t *testing.T) {
 		ExecutorConfig: wire.ExecutorConfig{Data: `{"task": {"processes": [{"name": "p", "cmdline": "true"}]}}`},
 	}}
 	f.call("deploy", "createJob", field1[wire.JobConfiguration]{job}, codeOK)
-	f.store.View(func(s *core.State) {
+	f.store.View(func(s *fsm.State) {
 		for _, created := range s.Tasks {
 			constraints, err := s.Config(created).Job.ConstraintsOn("host")
 			if got, want := fmt.Sprint(constraints, err), "[{0 [h1] true} {1 [] false}] <nil>"; got != want {

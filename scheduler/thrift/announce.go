@@ -156,7 +156,7 @@ func (a *Announcer) maintain(ctx context.Context, conn *zk.Conn, events <-chan z
 		select {
 		case <-changed:
 			changed = nil
-		case <-time.After(checkInterval(hosts)):
+		case <-time.After(hostCheckInterval):
 		case <-free:
 		case <-events: // the next request fails if no server accepts the session
 		case <-ctx.Done():

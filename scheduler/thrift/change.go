@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -20,7 +20,7 @@ func (c *call) createJob(in field1[wire.JobConfiguration], _ *result) error {
 	if err != nil {
 		return err
 	}
-	return c.propose(core.Event{Created: &core.Created{Job: config.Job, Ports: config.Ports, Origin: config.Origin}})
+	return c.propose(fsm.Event{Created: &fsm.Created{Job: config.Job, Ports: config.Ports, Origin: config.Origin}})
 }
 
 func (c *call) scheduleCronJob(in field1[wire.JobConfiguration], _ *result) error {
@@ -31,7 +31,7 @@ func (c *call) scheduleCronJob(in field1[wire.JobConfiguration], _ *result) erro
 	if err != nil {
 		return err
 	}
-	return c.propose(core.Event{Updated: &core.Updated{Job: config.Job, Ports: config.Ports, Origin: config.Origin}})
+	return c.propose(fsm.Event{Updated: &fsm.Updated{Job: config.Job, Ports: config.Ports, Origin: config.Origin}})
 }
 
 func (c *call) replaceCronTemplate(in field1[wire.JobConfiguration], out *result) error {
@@ -57,14 +57,14 @@ func (c *call) descheduleCronJob(in cronArgs, _ *result) error {
 		c.addDetail("%v", err)
 		return nil
 	}
-	return c.propose(core.Event{Killed: &core.Killed{Job: coreKey(in.Job), OnlySchedule: true}})
+	return c.propose(fsm.Event{Killed: &fsm.Killed{Job: coreKey(in.Job), OnlySchedule: true}})
 }
 
 func (c *call) startCronJob(in cronArgs, _ *result) error {
 	if err := c.requireCronJob(in.Job); err != nil {
 		return err
 	}
-	return c.propose(core.Event{CronControlled: &core.CronControlled{Job: coreKey(in.Job), Action: core.CronStart}})
+	return c.propose(fsm.Event{CronControlled: &fsm.CronControlled{Job: coreKey(in.Job), Action: fsm.CronStart}})
 }
 
 type restartArgs struct {
@@ -81,7 +81,7 @@ func (c *call) restartShards(in restartArgs, _ *result) error {
 	if err := c.viewJob(in.Job).checkMutable(in.Instances...); err != nil {
 		return err
 	}
-	return c.propose(core.Event{Restarted: &core.Restarted{Job: coreKey(in.Job), Instances: in.Instances, AtOnce: core.MaxInstances}})
+	return c.propose(fsm.Event{Restarted: &fsm.Restarted{Job: coreKey(in.Job), Instances: in.Instances, AtOnce: fsm.MaxInstances}})
 }
 
 // checkMutable returns an error unless the instances are active and no update is in progress.
@@ -114,7 +114,7 @@ func (c *call) killTasks(in killArgs, _ *result) error {
 		c.addDetail("no tasks to kill")
 		return nil
 	}
-	return c.propose(core.Event{Killed: &core.Killed{Job: v.Key, Instances: instances, Reason: truncateReason(in.Message)}})
+	return c.propose(fsm.Event{Killed: &fsm.Killed{Job: v.Key, Instances: instances, Reason: truncateReason(in.Message)}})
 }
 
 type addArgs struct {
@@ -139,5 +139,5 @@ func (c *call) addInstances(in addArgs, _ *result) error {
 	if err := c.svc.CheckInstanceCount(v.Key, next+in.Count); err != nil {
 		return err
 	}
-	return c.propose(core.Event{Scaled: &core.Scaled{Job: v.Key, Instances: next + in.Count, Copies: &core.Copies{Of: in.Like.Instance, First: next}}})
+	return c.propose(fsm.Event{Scaled: &fsm.Scaled{Job: v.Key, Instances: next + in.Count, Copies: &fsm.Copies{Of: in.Like.Instance, First: next}}})
 }

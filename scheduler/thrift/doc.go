@@ -6,7 +6,7 @@
 //
 // Package api provides the listener, limits and redirects to the leader. A job is translated on
 // arrival and then treated like any other. The client's original configuration is stored with
-// it (core.Origin), because clients compare what they read with what they wrote.
+// it (fsm.Origin), because clients compare what they read with what they wrote.
 //
 // The struct tags are the field numbers in Aurora's api.thrift, release 0.22.
 package thrift

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -24,7 +24,7 @@ const (
 
 // taskConfig returns a configuration as its client sent it, with defaults filled in. The result
 // is empty if config is nil because it is no longer retained.
-func (c *call) taskConfig(config *core.Config) wire.TaskConfig {
+func (c *call) taskConfig(config *fsm.Config) wire.TaskConfig {
 	t, known := c.configs[config]
 	if known || config == nil {
 		return t
@@ -39,11 +39,11 @@ func (c *call) taskConfig(config *core.Config) wire.TaskConfig {
 }
 
 // exportConfig converts a configuration. job is config.Job, possibly without its secrets.
-func exportConfig(config *core.Config, job *task.Job) (t wire.TaskConfig) {
+func exportConfig(config *fsm.Config, job *task.Job) (t wire.TaskConfig) {
 	if config.Origin == nil || codec.Unmarshal(config.Origin.Sent, &t) != nil {
 		t = exportJob(job, config.Ports)
 	}
-	t.Job = wireKey(core.KeyOf(job))
+	t.Job = wireKey(fsm.KeyOf(job))
 	t.Owner.User = cmp.Or(t.Owner.User, config.By, job.Role)
 	t.Tier = string(cmp.Or(job.Tier, "preemptible"))
 	t.Production = job.Tier == task.Preferred
@@ -53,8 +53,8 @@ func exportConfig(config *core.Config, job *task.Job) (t wire.TaskConfig) {
 
 // redactJob returns the job as the client may see it, and whether anything was hidden in the
 // job or in the original that an Aurora client sent.
-func (c *call) redactJob(config *core.Config) (job task.Job, hidden bool) {
-	key := core.KeyOf(&config.Job)
+func (c *call) redactJob(config *fsm.Config) (job task.Job, hidden bool) {
+	key := fsm.KeyOf(&config.Job)
 	job, hidden = service.Redact(c.visitor.Principal, key, config.Job)
 	var sent wire.TaskConfig
 	if !hidden && !c.visitor.Can(service.Deploy, key) && config.Origin != nil && codec.Unmarshal(config.Origin.Sent, &sent) == nil {
@@ -130,7 +130,7 @@ func collisionPolicy(j *task.Job) wire.Collision {
 	return 1
 }
 
-func wireKey(key core.Key) (k wire.JobKey) {
+func wireKey(key fsm.Key) (k wire.JobKey) {
 	k.Role, k.Environment, k.Name = key.Parts()
 	return k
 }
@@ -159,9 +159,9 @@ type configGroup struct {
 
 // groupByConfig groups instances with equal configurations, which may belong to different
 // revisions.
-func (c *call) groupByConfig(instances map[int]*core.Config) (groups []configGroup) {
+func (c *call) groupByConfig(instances map[int]*fsm.Config) (groups []configGroup) {
 	var members [][]int
-	groupIndex := map[*core.Config]int{}
+	groupIndex := map[*fsm.Config]int{}
 	for _, i := range slices.Sorted(maps.Keys(instances)) {
 		index, known := groupIndex[instances[i]]
 		if !known {

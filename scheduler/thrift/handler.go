@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -39,7 +39,7 @@ type call struct {
 	reader  *service.Reader // nil on a route that requires no role
 
 	response response
-	configs  map[*core.Config]wire.TaskConfig // cache for taskConfig
+	configs  map[*fsm.Config]wire.TaskConfig // cache for taskConfig
 }
 
 // Serve handles a request. It implements api.Config.Fallback.
@@ -60,7 +60,7 @@ func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, visitor *api.Vis
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	reader, _ := h.svc.NewReader(visitor.Principal) // Admit has checked the role, if the route requires one
-	route.serve(&call{Handler: h, w: w, r: r, body: body, visitor: visitor, reader: reader, configs: map[*core.Config]wire.TaskConfig{}})
+	route.serve(&call{Handler: h, w: w, r: r, body: body, visitor: visitor, reader: reader, configs: map[*fsm.Config]wire.TaskConfig{}})
 }
 
 func (h *Handler) incrementCounter(name string) {

@@ -13,13 +13,13 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
 
 // importJob translates and validates a client's job. Warnings are added to the response.
-func (c *call) importJob(j wire.JobConfiguration) (*core.Config, error) {
+func (c *call) importJob(j wire.JobConfiguration) (*fsm.Config, error) {
 	j.Key = cmp.Or(j.Key, j.TaskConfig.Job)
 	if t := j.TaskConfig.Job; t != (wire.JobKey{}) && t != j.Key {
 		return nil, fmt.Errorf("the job key is %s, but its taskConfig is for %s", j.Key, t)
@@ -42,6 +42,11 @@ func (c *call) importJob(j wire.JobConfiguration) (*core.Config, error) {
 	if problems := e.Job.ValidateForScheduler(); len(problems) > 0 {
 		return nil, errors.New(problems[0].Sentence)
 	}
+	job, err := c.svc.JobToStore(&e)
+	if err != nil {
+		return nil, err
+	}
+	job.Update = e.Job.Update // a client cannot send update_config, so its absence is no request for a new default
 	for _, w := range found.Warnings {
 		c.addDetail("%s", w.Sentence)
 	}
@@ -52,10 +57,12 @@ func (c *call) importJob(j wire.JobConfiguration) (*core.Config, error) {
 	}
 	slices.Sort(e.Ports)
 	if stored := c.viewJob(j.Key); stored.Job != nil {
-		c.keepSettings(e.Job, &stored.Configs[stored.Revision].Job)
+		c.keepSettings(job, &stored.Configs[stored.Revision].Job)
 	}
-	origin, err := newOrigin(j.TaskConfig)
-	return &core.Config{Job: *e.Job, Ports: slices.Compact(e.Ports), Origin: origin}, err
+	config := c.svc.NewConfig(*job)
+	config.Ports = slices.Compact(e.Ports)
+	config.Origin, err = newOrigin(j.TaskConfig)
+	return config, err
 }
 
 // keepSettings fills in the settings that Aurora cannot express from the job's current
@@ -87,10 +94,10 @@ func keptFields(p any) iter.Seq2[reflect.StructField, reflect.Value] {
 
 // newOrigin returns the stored form of a client's configuration. As in Aurora, a change to the
 // executor data or metadata makes a new version.
-func newOrigin(t wire.TaskConfig) (*core.Origin, error) {
+func newOrigin(t wire.TaskConfig) (*fsm.Origin, error) {
 	slices.SortFunc(t.Metadata, func(a, b wire.Metadata) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Value, b.Value)) })
 	sent, err := codec.Marshal(t)
-	return &core.Origin{Sent: sent, Version: fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %q", t.ExecutorConfig.Data, t.Metadata)))}, err
+	return &fsm.Origin{Sent: sent, Version: fmt.Sprintf("%.16x", sha256.Sum256(fmt.Appendf(nil, "%q %q", t.ExecutorConfig.Data, t.Metadata)))}, err
 }
 
 func (c *call) parseJob(j *wire.JobConfiguration) (*file.Contents, error) {
@@ -115,4 +122,4 @@ func (c *call) parseJob(j *wire.JobConfiguration) (*file.Contents, error) {
 	return f.Jobs(nil)
 }
 
-func coreKey(k wire.JobKey) core.Key { return core.Key(k.String()) }
+func coreKey(k wire.JobKey) fsm.Key { return fsm.Key(k.String()) }

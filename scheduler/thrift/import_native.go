@@ -8,7 +8,7 @@ import (
 	"reflect"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
@@ -53,7 +53,7 @@ func parseNativeJob(sent []byte, t *wire.TaskConfig) (*file.File, error) {
 // exported form.
 func mergeJob(original *task.Job, sent []byte) (jsonObject, error) {
 	unchanged := wire.JobConfiguration{
-		TaskConfig:          exportConfig(&core.Config{}, original),
+		TaskConfig:          exportConfig(&fsm.Config{}, original),
 		InstanceCount:       original.Instances,
 		CronSchedule:        original.CronSchedule,
 		CronCollisionPolicy: collisionPolicy(original),

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -35,7 +35,7 @@ func (f fixture) createNative(fields string) (task.Job, wire.JobConfiguration) {
 
 // newestJob returns the last configuration of www/prod/web that was submitted.
 func (f fixture) newestJob() (job task.Job) {
-	f.store.View(func(s *core.State) {
+	f.store.View(func(s *fsm.State) {
 		j, newest := s.Jobs["www/prod/web"], 0
 		for revision := range j.Configs {
 			newest = max(newest, revision)
@@ -59,7 +59,7 @@ func TestRoundTripKeepsEveryField(t *testing.T) {
 			f := newFixture(t)
 			want, read := f.createNative(fields)
 			for field, value := range reflect.ValueOf(want).Fields() {
-				covered[field.Name] = covered[field.Name] || !value.IsZero()
+				covered[field.Name] = covered[field.Name] || !value.IsZero() || field.Tag.Get("json") == "-"
 			}
 			want.Contact = "b@example.com" // an unchanged job would not be stored
 			read.TaskConfig.ContactEmail = want.Contact
@@ -127,7 +127,7 @@ func TestAuroraConfigKeepsOtherSettings(t *testing.T) {
 		for field, want := range reflect.ValueOf(pair[0]).Fields() {
 			got := reflect.ValueOf(pair[1]).FieldByIndex(field.Index)
 			switch {
-			case slices.Contains(fromAurora, field.Name):
+			case slices.Contains(fromAurora, field.Name), field.Tag.Get("json") == "-":
 			case want.IsZero():
 				t.Errorf("serviceFields does not set %s", field.Name)
 			case !reflect.DeepEqual(got.Interface(), want.Interface()):

@@ -9,25 +9,26 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/cron"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 )
 
 // jobView is a job with the instances that should be running, the only ones that exist in
 // Aurora's model.
 type jobView struct {
-	*core.Job             // nil if the job does not exist
-	running   map[int]int // the revision of each instance
+	*fsm.Job             // nil if the job does not exist
+	running  map[int]int // the revision of each instance
 }
 
 func (c *call) viewJob(key wire.JobKey) (v jobView) {
-	c.reader.View(func(s *core.State) { v = newJobView(s, s.Jobs[coreKey(key)]) })
+	c.reader.View(func(s *fsm.State) { v = newJobView(s, s.Jobs[coreKey(key)]) })
 	return v
 }
 
-func newJobView(s *core.State, j *core.Job) jobView {
+func newJobView(s *fsm.State, j *fsm.Job) jobView {
 	v := jobView{j, map[int]int{}}
 	for i := 0; j != nil && i < j.Size; i++ {
-		if inst := s.Instances[core.Slot{Job: j.Key, Instance: i}]; inst.Wanted == core.Runs {
+		if inst := s.Instances[fsm.Slot{Job: j.Key, Instance: i}]; inst.Wanted == fsm.Runs {
 			v.running[i] = cmp.Or(inst.Revision, j.Revision)
 		}
 	}
@@ -56,14 +57,14 @@ type jobStats struct {
 	Pending  int `thrift:"4"`
 }
 
-func statsOf(tasks []*core.Task) (s jobStats) {
+func statsOf(tasks []*fsm.Task) (s jobStats) {
 	for _, t := range tasks {
 		switch t.Status {
-		case core.TaskPending, core.TaskThrottled:
+		case fsm.TaskPending, fsm.TaskThrottled:
 			s.Pending++
-		case core.TaskFinished, core.TaskKilled:
+		case fsm.TaskFinished, fsm.TaskKilled:
 			s.Finished++
-		case core.TaskFailed, core.TaskLost:
+		case fsm.TaskFailed, fsm.TaskLost:
 			s.Failed++
 		default:
 			s.Active++
@@ -74,21 +75,21 @@ func statsOf(tasks []*core.Task) (s jobStats) {
 
 // jobSummaries returns the jobs of a role, or of all roles, sorted by key.
 func (c *call) jobSummaries(role string) (summaries []jobSummary) {
-	stats := map[*core.Job]jobStats{}
-	c.reader.View(func(s *core.State) {
+	stats := map[*fsm.Job]jobStats{}
+	c.reader.View(func(s *fsm.State) {
 		for key, j := range s.Jobs {
 			if matches(role, wireKey(key).Role) {
 				stats[j] = statsOf(s.TasksOf(key))
 			}
 		}
 	})
-	for _, j := range slices.SortedFunc(maps.Keys(stats), func(a, b *core.Job) int { return cmp.Compare(a.Key, b.Key) }) {
+	for _, j := range slices.SortedFunc(maps.Keys(stats), func(a, b *fsm.Job) int { return cmp.Compare(a.Key, b.Key) }) {
 		t, job := c.taskConfig(j.Configs[j.Revision]), &j.Configs[j.Revision].Job
 		summary := jobSummary{Stats: stats[j], Job: wire.JobConfiguration{Key: t.Job, Owner: t.Owner, TaskConfig: t, InstanceCount: stats[j].Active + stats[j].Pending}}
 		if j.Scheduled() {
 			summary.Job.CronSchedule, summary.Job.CronCollisionPolicy, summary.Job.InstanceCount = job.CronSchedule, collisionPolicy(job), job.Instances
 			if schedule, err := cron.Parse(job.CronSchedule, job.CronTimezone); err == nil && j.Cron.Suspended == "" {
-				summary.NextRun = max(0, schedule.Next(time.Now()).UnixMilli())
+				summary.NextRun = max(0, query.NextRun(j.Cron, schedule, time.Now()).UnixMilli())
 			}
 		}
 		summaries = append(summaries, summary)
@@ -119,7 +120,7 @@ type roleSummary struct {
 
 func (c *call) getRoleSummary(_ struct{}, out *result) error {
 	roles := map[string]roleSummary{}
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for key, j := range s.Jobs {
 			role := wireKey(key).Role
 			summary := roleSummary{role, roles[role].Jobs + 1, roles[role].CronJobs}
@@ -139,7 +140,7 @@ type configSummary struct {
 }
 
 func (c *call) getConfigSummary(job field1[wire.JobKey], out *result) error {
-	configs := map[int]*core.Config{}
+	configs := map[int]*fsm.Config{}
 	for _, t := range c.findTasks(taskQuery{Jobs: []wire.JobKey{job.Value}}) {
 		if t.Status.Active() {
 			configs[t.Instance] = t.config

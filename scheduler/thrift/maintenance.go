@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -56,7 +56,7 @@ func (h *Handler) scheduledHosts(drains map[string][]string) []string {
 // drains returns the drained and draining hosts, each with the IDs of its remaining tasks.
 func (c *call) drains() map[string][]string {
 	remaining := map[string][]string{}
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for host := range s.Drains {
 			remaining[host] = nil
 		}
@@ -126,7 +126,7 @@ func (c *call) slaDrainHosts(in hostsArgs, out *result) (err error) {
 	timeout := task.Duration(max(-1, min(in.Timeout, math.MaxInt32))) * task.Duration(time.Second)
 	out.Drained, err = c.applyMaintenance(in, func(hosts []string) error {
 		c.setScheduled(hosts, false)
-		return c.propose(core.Event{Drained: &core.Drained{Hosts: hosts, Timeout: timeout}})
+		return c.propose(fsm.Event{Drained: &fsm.Drained{Hosts: hosts, Timeout: timeout}})
 	})
 	return err
 }
@@ -134,13 +134,13 @@ func (c *call) slaDrainHosts(in hostsArgs, out *result) (err error) {
 func (c *call) endMaintenance(in hostsArgs, out *result) (err error) {
 	out.MaintenanceEnded, err = c.applyMaintenance(in, func(hosts []string) error {
 		c.setScheduled(hosts, false)
-		c.reader.View(func(s *core.State) {
+		c.reader.View(func(s *fsm.State) {
 			hosts = slices.DeleteFunc(hosts, func(host string) bool { return s.Drains[host] == nil })
 		})
 		if len(hosts) == 0 {
 			return nil
 		}
-		return c.propose(core.Event{Activated: &core.Activated{Hosts: hosts}})
+		return c.propose(fsm.Event{Activated: &fsm.Activated{Hosts: hosts}})
 	})
 	return err
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -34,7 +34,7 @@ func newMethod[Args any](minRole service.Role, serve func(*call, Args, *result) 
 
 // jobOfArgs returns the job that a call changes, or NoJob. A token that is limited to job roles can
 // change jobs only through calls whose arguments are listed here.
-func jobOfArgs(args any) core.Key {
+func jobOfArgs(args any) fsm.Key {
 	switch a := args.(type) {
 	case field1[wire.JobConfiguration]:
 		return coreKey(cmp.Or(a.Value.Key, a.Value.TaskConfig.Job))

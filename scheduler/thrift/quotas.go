@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -27,8 +27,8 @@ type quotaResult struct {
 	PreemptibleDedicated aggregate `thrift:"5"`
 }
 
-func limitsOf(q *core.Quota) task.Resources {
-	q = cmp.Or(q, &core.Quota{})
+func limitsOf(q *fsm.Quota) task.Resources {
+	q = cmp.Or(q, &fsm.Quota{})
 	return task.Resources{CPU: *cmp.Or(q.CPU, new(unlimitedCPU)), RAM: *cmp.Or(q.RAM, new(unlimitedSize)), Disk: *cmp.Or(q.Disk, new(unlimitedSize))}
 }
 
@@ -45,7 +45,7 @@ func (c *call) getQuota(role field1[string], out *result) error {
 		}
 	}
 	var limits task.Resources
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		limits = limitsOf(s.QuotaOf(role.Value))
 		a := s.ChargedQuotas()[role.Value] // includes what updates and cron runs will need
 		used[pool{preferred: true}] = task.Resources{CPU: float64(a[0]) / 1000, RAM: task.Size(a[1]), Disk: task.Size(a[2])}
@@ -74,9 +74,9 @@ func (c *call) setQuota(in quotaArgs, _ *result) error {
 	if !cpu || !ram || !disk || len(in.Quota.Resources) != 3 || !(sum.CPU >= 0) {
 		return errors.New("invalid quota: expected exactly one non-negative value each for numCpus, ramMb and diskMb")
 	}
-	q := core.Quota{CPU: limitOrNil(sum.CPU, unlimitedCPU), RAM: limitOrNil(sum.RAM, unlimitedSize), Disk: limitOrNil(sum.Disk, unlimitedSize)}
-	c.reader.View(func(s *core.State) { q.GPU = cmp.Or(s.QuotaOf(in.Role), &q).GPU })
-	return c.propose(core.Event{QuotaSet: &core.QuotaSet{Role: in.Role, Quota: q}})
+	q := fsm.Quota{CPU: limitOrNil(sum.CPU, unlimitedCPU), RAM: limitOrNil(sum.RAM, unlimitedSize), Disk: limitOrNil(sum.Disk, unlimitedSize)}
+	c.reader.View(func(s *fsm.State) { q.GPU = cmp.Or(s.QuotaOf(in.Role), &q).GPU })
+	return c.propose(fsm.Event{QuotaSet: &fsm.QuotaSet{Role: in.Role, Quota: q}})
 }
 
 func limitOrNil[T cmp.Ordered](limit, unlimited T) *T {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -69,13 +69,13 @@ func (c *call) vars() map[string]int {
 	if c.svc.Node().Session() == nil {
 		vars["framework_registered"], vars["scheduler_lifecycle_ACTIVE"] = 1, 1
 	}
-	tasks := map[core.Status]int{}
-	c.reader.View(func(s *core.State) {
+	tasks := map[fsm.Status]int{}
+	c.reader.View(func(s *fsm.State) {
 		for _, t := range s.Tasks {
 			tasks[t.Status]++
 		}
 	})
-	for _, status := range core.Statuses {
+	for _, status := range fsm.Statuses {
 		vars["task_store_"+string(status)] = tasks[status]
 	}
 	return vars
@@ -90,7 +90,7 @@ func (c *call) serveVars() {
 
 func (c *call) serveQuotas() {
 	quotas, only := object{}, c.r.URL.Query().Get("role")
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for role, q := range s.Quotas {
 			if r := limitsOf(q); matches(only, role) {
 				quotas[role] = object{"cpu_cores": r.CPU, "ram_mb": megabytes(r.RAM), "disk_mb": megabytes(r.Disk)}

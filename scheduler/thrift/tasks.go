@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
@@ -45,15 +45,15 @@ func paginate[T any](items []T, offset, limit int) []T {
 }
 
 type foundTask struct {
-	*core.Task
-	config   *core.Config
+	*fsm.Task
+	config   *fsm.Config
 	failures int
 }
 
 // findTasks returns the tasks that match q, oldest first.
 func (c *call) findTasks(q taskQuery) (found []foundTask) {
 	id, status, instance, host, job := setFilter(q.IDs), setFilter(q.Statuses), setFilter(q.Instances), setFilter(q.Hosts), setFilter(q.Jobs)
-	c.reader.View(func(s *core.State) {
+	c.reader.View(func(s *fsm.State) {
 		for key, j := range s.Jobs {
 			if k := wireKey(key); !job(k) || !matches(q.Role, k.Role) || !matches(q.Environment, k.Environment) || !matches(q.Name, k.Name) {
 				continue
@@ -74,7 +74,7 @@ func (c *call) findTasks(q taskQuery) (found []foundTask) {
 	return paginate(found, q.Offset, q.Limit)
 }
 
-func statusOf(s core.Status) wire.Status { return wire.StatusOf(string(s)) }
+func statusOf(s fsm.Status) wire.Status { return wire.StatusOf(string(s)) }
 
 func (c *call) getTasksStatus(in field1[taskQuery], out *result) error {
 	found := c.findTasks(in.Value)
@@ -88,17 +88,17 @@ func (c *call) getTasksStatus(in field1[taskQuery], out *result) error {
 }
 
 // ScheduledTask returns a task as Aurora describes it, with the secrets of its configuration.
-func ScheduledTask(t *core.Task, config *core.Config) wire.ScheduledTask {
+func ScheduledTask(t *fsm.Task, config *fsm.Config) wire.ScheduledTask {
 	return exportTask(t, exportConfig(config, &config.Job))
 }
 
-func exportTask(t *core.Task, config wire.TaskConfig) wire.ScheduledTask {
+func exportTask(t *fsm.Task, config wire.TaskConfig) wire.ScheduledTask {
 	out := wire.ScheduledTask{Status: statusOf(t.Status), AncestorID: t.Ancestor, AssignedTask: wire.AssignedTask{
 		TaskID: t.ID, SlaveID: t.Agent, SlaveHost: t.Host, Task: config, AssignedPorts: t.Ports, InstanceID: t.Instance,
 	}}
 	for _, e := range t.Events {
 		out.TaskEvents = append(out.TaskEvents, wire.TaskEvent{Timestamp: e.At.UnixMilli(), Status: statusOf(e.Status), Message: wording.Reword(e.Message)})
-		if e.Status == core.TaskPartitioned {
+		if e.Status == fsm.TaskPartitioned {
 			out.TimesPartitioned++
 		}
 	}
@@ -115,15 +115,15 @@ func (c *call) getTasksWithoutConfigs(in field1[taskQuery], out *result) error {
 
 // pendingGroup is a set of tasks that are pending for the same reason.
 type pendingGroup struct {
-	Name    core.Key `json:"name"`
+	Name    fsm.Key  `json:"name"`
 	Tasks   []string `json:"taskIds"`
 	Penalty int      `json:"penaltyMs"` // always 0
 	Reason  string   `json:"reason"`
 }
 
 func (c *call) pendingGroups(q taskQuery) ([]*pendingGroup, error) {
-	q.Statuses = []wire.Status{statusOf(core.TaskPending)}
-	groups, known := []*pendingGroup{}, map[*core.Config]*pendingGroup{}
+	q.Statuses = []wire.Status{statusOf(fsm.TaskPending)}
+	groups, known := []*pendingGroup{}, map[*fsm.Config]*pendingGroup{}
 	for _, t := range c.findTasks(q) {
 		if known[t.config] == nil {
 			vetoes, err := c.reader.Vetoes(c.r.Context(), t.Task)

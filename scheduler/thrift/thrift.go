@@ -12,7 +12,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -62,6 +62,14 @@ func (c *call) serveThrift() {
 	case !known:
 		err = fmt.Errorf("%s is not supported by Dewar's scheduler%s", task.Quote(name), unsupportedHints[name])
 	case denied == nil:
+		if m.minRole == service.Read {
+			w, release, ok := c.visitor.AwaitTurn(c.w, c.r, name)
+			if !ok {
+				return
+			}
+			defer release()
+			c.w = w
+		}
 		c.incrementCounter("scheduler_thrift_" + name + "_events")
 		err = m.serve(c, in)
 	case c.visitor.Authenticated:
@@ -71,7 +79,7 @@ func (c *call) serveThrift() {
 		return
 	}
 	c.finishResponse(err)
-	c.response = service.RedactAcrossJobs(c.visitor.Principal, c.response, func(t wire.TaskConfig) core.Key { return coreKey(t.Job) })
+	c.response = service.RedactAcrossJobs(c.visitor.Principal, c.response, func(t wire.TaskConfig) fsm.Key { return coreKey(t.Job) })
 
 	mediaType = cmp.Or(thriftMediaType(c.r.Header.Get("Accept")), mediaType)
 	c.w.Header().Set("Content-Type", mediaType)
@@ -123,12 +131,12 @@ func (c *call) addDetail(format string, args ...any) {
 
 // propose appends an event to the log. An uncertain outcome is not reported as transient:
 // Aurora's RPCs have no idempotency key, so a retried addInstances would add twice.
-func (c *call) propose(e core.Event) error {
+func (c *call) propose(e fsm.Event) error {
 	warnings, err := c.svc.Propose(c.r.Context(), service.Caller{Principal: c.visitor.Principal}, e)
 	for _, warning := range warnings {
 		c.addDetail("%s", warning)
 	}
-	if _, rejected := errors.AsType[*core.RejectedError](err); err == nil || rejected {
+	if _, rejected := errors.AsType[*fsm.RejectedError](err); err == nil || rejected {
 		return err
 	}
 	if _, notLeader := errors.AsType[*service.NotLeaderError](err); notLeader {

@@ -18,6 +18,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/test/support/updates"
 )
 
 // A Python client in test/scheduler exercises all RPCs. These tests cover access checks and limits.
@@ -26,6 +27,8 @@ type fixture struct {
 	*testing.T
 	url   string
 	store *store.Store
+
+	driver *updates.Driver
 }
 
 // newFixture starts an API whose tokens are the names of their roles. The tokens www and api are
@@ -49,7 +52,7 @@ func newFixture(t *testing.T) fixture {
 	done := make(chan error)
 	go func() { done <- server.Serve(t.Context()) }()
 	t.Cleanup(func() { must(t, errors.Join(<-done, s.Close())) })
-	return fixture{t, server.URL(), s}
+	return fixture{t, server.URL(), s, updates.NewDriver(s)}
 }
 
 func must(t *testing.T, err error) {
@@ -99,6 +102,7 @@ func (f fixture) send(token, name string, args any) response {
 	body, err := codec.Marshal(args)
 	must(f.T, err)
 	_, text := f.do(token, http.MethodPost, "/api", head+string(body), "Content-Type", binaryType)
+	must(f.T, f.driver.Advance(f.Context()))
 	var reply struct {
 		Success response `thrift:"0"`
 	}

@@ -3,7 +3,7 @@ package thrift
 import (
 	"slices"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 type controlArgs struct {
@@ -17,34 +17,34 @@ type rollbackArgs struct {
 }
 
 func (c *call) pauseJobUpdate(in controlArgs, _ *result) error {
-	return c.controlUpdate(in, core.Pause, core.ForwardPaused, core.BackPaused)
+	return c.controlUpdate(in, fsm.Pause, fsm.ForwardPaused, fsm.BackPaused)
 }
 
 func (c *call) resumeJobUpdate(in controlArgs, _ *result) error {
-	return c.controlUpdate(in, core.Resume, core.RollingForward, core.RollingBack)
+	return c.controlUpdate(in, fsm.Resume, fsm.RollingForward, fsm.RollingBack)
 }
 
 func (c *call) abortJobUpdate(in controlArgs, _ *result) error {
-	return c.controlUpdate(in, core.Abort, core.UpdateAborted)
+	return c.controlUpdate(in, fsm.Abort, fsm.UpdateAborted)
 }
 
 func (c *call) rollbackJobUpdate(in rollbackArgs, _ *result) error {
-	return c.controlUpdate(controlArgs(in), core.Rollback, core.RollingBack)
+	return c.controlUpdate(controlArgs(in), fsm.Rollback, fsm.RollingBack)
 }
 
 // controlUpdate applies an action to an update. Clients retry calls, so it does nothing if the
 // update already has one of the target statuses.
-func (c *call) controlUpdate(in controlArgs, action core.Action, targetStatuses ...core.UpdateStatus) error {
+func (c *call) controlUpdate(in controlArgs, action fsm.Action, targetStatuses ...fsm.UpdateStatus) error {
 	u, err := c.findUpdate(in.Key)
 	if err != nil || slices.Contains(targetStatuses, u.Status) {
 		return err
 	}
-	return c.propose(core.Event{UpdateControlled: &core.UpdateControlled{Job: u.job.Key, Revision: u.Revision, Action: action, Reason: truncateReason(in.Message)}})
+	return c.propose(fsm.Event{UpdateControlled: &fsm.UpdateControlled{Job: u.job.Key, Revision: u.Revision, Action: action, Reason: truncateReason(in.Message)}})
 }
 
 func (c *call) pulseJobUpdate(key field1[updateKey], out *result) error {
 	const pulseOK, pulseFinished = 1, 2
-	err := c.controlUpdate(controlArgs{Key: key.Value}, core.Pulse)
+	err := c.controlUpdate(controlArgs{Key: key.Value}, fsm.Pulse)
 	if err == nil {
 		out.Pulse = &field1[int]{pulseOK}
 	} else if u, findErr := c.findUpdate(key.Value); findErr == nil && (u.isFinished() || u.Settings.PulseMS == 0) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )
 
@@ -99,7 +99,7 @@ func (c *call) instanceEvents(u update) (events []instanceEvent) {
 	if u.isFinished() {
 		end = u.lastChange()
 	}
-	newest := map[transition]*core.Task{}
+	newest := map[transition]*fsm.Task{}
 	for _, t := range c.findTasks(taskQuery{Jobs: []wire.JobKey{wireKey(u.job.Key)}}) {
 		step := transition{t.Instance, t.Revision != u.Revision}
 		if t.Events[0].At.After(end) || step.rollback && newest[transition{t.Instance, false}] == nil {
@@ -112,12 +112,12 @@ func (c *call) instanceEvents(u update) (events []instanceEvent) {
 	}
 	for step, t := range newest {
 		succeededAt := t.Ran.Add(time.Duration(u.Settings.WatchMS) * time.Millisecond)
-		if !t.Ran.IsZero() && !succeededAt.After(end) && (t.Status == core.TaskRunning || t.Since().After(succeededAt)) {
+		if !t.Ran.IsZero() && !succeededAt.After(end) && (t.Status == fsm.TaskRunning || t.Since().After(succeededAt)) {
 			events = append(events, instanceEvent{t.Instance, succeededAt.UnixMilli(), instanceActions[step.rollback].succeeded, ""})
 		}
 	}
 	for _, f := range u.Failures {
-		back := slices.ContainsFunc(u.Steps, func(s core.UpdateStep) bool { return s.Status == core.RollingBack && s.At.Before(f.At) })
+		back := slices.ContainsFunc(u.Steps, func(s fsm.UpdateStep) bool { return s.Status == fsm.RollingBack && s.At.Before(f.At) })
 		events = append(events, instanceEvent{f.Instance, f.At.UnixMilli(), instanceActions[back].failed, wording.Reword(f.Message)})
 	}
 	slices.SortStableFunc(events, func(a, b instanceEvent) int { return cmp.Or(cmp.Compare(a.At, b.At), a.Instance-b.Instance) })

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -25,9 +25,9 @@ type updateRequest struct {
 // current configuration, or the new one if the instance is added.
 type updatePlan struct {
 	jobView
-	desired                        *core.Config
+	desired                        *fsm.Config
 	only                           []int
-	add, remove, update, unchanged map[int]*core.Config
+	add, remove, update, unchanged map[int]*fsm.Config
 }
 
 func (c *call) planUpdate(r *updateRequest) (p updatePlan, err error) {
@@ -41,17 +41,17 @@ func (c *call) planUpdate(r *updateRequest) (p updatePlan, err error) {
 	for i, revision := range p.running {
 		if _, known := same[revision]; !known {
 			_, hidden := c.redactJob(p.Configs[revision]) // a comparison would let the client guess the secrets
-			same[revision] = !hidden && core.SameTasks(p.Configs[revision], p.desired)
+			same[revision] = !hidden && fsm.SameTasks(p.Configs[revision], p.desired)
 		}
 		size = max(size, i+1)
 	}
 	if p.only, err = r.Settings.selectedInstances(size); err != nil {
 		return p, err
 	}
-	p.add = map[int]*core.Config{}
-	p.remove = map[int]*core.Config{}
-	p.update = map[int]*core.Config{}
-	p.unchanged = map[int]*core.Config{}
+	p.add = map[int]*fsm.Config{}
+	p.remove = map[int]*fsm.Config{}
+	p.update = map[int]*fsm.Config{}
+	p.unchanged = map[int]*fsm.Config{}
 	selected := setFilter(p.only)
 	for i := range size {
 		switch revision, runs := p.running[i]; {
@@ -80,7 +80,7 @@ func (p *updatePlan) isNoop() bool {
 	current, desired := p.Configs[p.Revision].Job, p.desired.Job
 	desired.Instances = current.Instances // compared above
 	desired.Update = current.Update       // in Aurora, part of the request and not of the job
-	return core.SameTasks(p.Configs[p.Revision], p.desired) && len(task.DiffJobs(current, desired)) == 0
+	return fsm.SameTasks(p.Configs[p.Revision], p.desired) && len(task.DiffJobs(current, desired)) == 0
 }
 
 type diffResult struct {
@@ -98,8 +98,8 @@ func (c *call) getJobUpdateDiff(in field1[updateRequest], out *result) error {
 	return err
 }
 
-// updateNote holds what Aurora records about an update and core does not. It is stored as
-// core.Update.Note.
+// updateNote holds what Aurora records about an update and the State does not. It is stored as
+// fsm.Update.Note.
 type updateNote struct {
 	ID       string          `thrift:"1"`
 	Settings updateSettings  `thrift:"2"`
@@ -166,7 +166,7 @@ func (c *call) startJobUpdate(in startArgs, out *result) error {
 	if err != nil {
 		return err
 	}
-	updated := &core.Updated{
+	updated := &fsm.Updated{
 		Job:       p.desired.Job,
 		Ports:     p.desired.Ports,
 		Origin:    p.desired.Origin,
@@ -174,7 +174,7 @@ func (c *call) startJobUpdate(in startArgs, out *result) error {
 		Reason:    truncateReason(in.Message),
 		Note:      stored,
 	}
-	if err := c.propose(core.Event{Updated: updated}); err != nil {
+	if err := c.propose(fsm.Event{Updated: updated}); err != nil {
 		return err
 	}
 	out.UpdateStarted = &startedUpdate{Key: updateKey{r.Config.Job, n.ID}}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
 // updateStatuses is indexed by Aurora's JobUpdateStatus values.
-var updateStatuses = []core.UpdateStatus{core.RollingForward, core.RollingBack, core.ForwardPaused, core.BackPaused,
-	core.RolledForward, core.RolledBack, core.UpdateAborted, 8: core.UpdateFailed, core.ForwardWaits, core.BackWaits}
+var updateStatuses = []fsm.UpdateStatus{fsm.RollingForward, fsm.RollingBack, fsm.ForwardPaused, fsm.BackPaused,
+	fsm.RolledForward, fsm.RolledBack, fsm.UpdateAborted, 8: fsm.UpdateFailed, fsm.ForwardWaits, fsm.BackWaits}
 
 type updateKey struct {
 	Job wire.JobKey `thrift:"1"`
@@ -23,15 +23,15 @@ type updateKey struct {
 }
 
 type update struct {
-	*core.Update
+	*fsm.Update
 	updateNote
-	job *core.Job
+	job *fsm.Job
 }
 
-func updateOf(j *core.Job, u *core.Update) update {
+func updateOf(j *fsm.Job, u *fsm.Update) update {
 	var n updateNote
 	if u.Note == nil || codec.Unmarshal(u.Note, &n) != nil { // started by "dewar job update"
-		config := cmp.Or(j.Configs[u.Revision], &core.Config{})
+		config := cmp.Or(j.Configs[u.Revision], &fsm.Config{})
 		n = updateNote{ID: fmt.Sprint("revision-", u.Revision), Desired: []instanceRange{{0, u.To - 1}},
 			Settings: settingsOf(cmp.Or(config.Job.Update, new(task.DefaultUpdateConfig())))}
 	}
@@ -53,8 +53,8 @@ type updateQuery struct {
 
 // findUpdates returns the updates that match q, most recently changed first.
 func (c *call) findUpdates(q updateQuery) (found []update) {
-	var jobs []*core.Job
-	c.reader.View(func(s *core.State) {
+	var jobs []*fsm.Job
+	c.reader.View(func(s *fsm.State) {
 		for key, j := range s.Jobs {
 			if k := wireKey(key); matches(q.Role, k.Role) && matches(q.Job, k) && matches(q.Key.Job, k) {
 				jobs = append(jobs, j)

@@ -5,20 +5,21 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 // target is the subject of a change: a job, an instance or a host.
 type target struct {
-	job       *core.Job
+	job       *fsm.Job
 	instances []int // one, or nil for all
 	revision  int   // to revert to
 	host      string
-	drained   bool
+	drain     *fsm.Drain // of the host; nil if it is not drained
+	stopped   []int      // the job's stopped instances; set only for a form
 }
 
 // operation applies a change through the service.
@@ -96,15 +97,18 @@ func (t target) updateAction(name, reason string) (a action, applies bool) {
 	if u == nil {
 		return a, false
 	}
-	control := core.UpdateControlled{Job: t.job.Key, Action: core.Action(name), Reason: reason}
+	control := fsm.UpdateControlled{Job: t.job.Key, Action: fsm.Action(name), Reason: reason, Revision: u.Revision}
 	applies = u.Allows(control.Action)
 	config := t.job.Configs[u.Revision].Job.Update
-	promotes := u.Status == core.ForwardPaused && config != nil && config.Canary > 0 && !u.NoCanary && u.Batch == 1 && u.Begun == 0
+	promotes := u.Status == fsm.ForwardPaused && config != nil && config.Canary > 0 && !u.NoCanary && u.Batch == 1 && u.Begun == 0
 	switch name {
 	case "pause":
 		a = action{Label: "Pause", Effect: "No more instances are updated until you resume the update. Meanwhile, the job may run two revisions."}
 	case "resume":
 		a = action{Label: "Resume", Effect: "The update continues with the next instances."}
+		if u.IsRollingBack() {
+			a = action{Label: "Resume rollback", Effect: "The next instances return to their previous revision."}
+		}
 		if promotes {
 			a.Label = "Promote canaries"
 		}
@@ -113,9 +117,9 @@ func (t target) updateAction(name, reason string) (a action, applies bool) {
 		if promotes {
 			a.Label = "Promote anyway"
 		}
-		control.Action = core.Resume
+		control.Action = fsm.Resume
 		control.Force = true
-		applies = u.Status == core.ForwardPaused && len(u.Failures) > 0
+		applies = u.Status == fsm.ForwardPaused
 	case "rollback":
 		a = action{Label: "Roll back", Effect: "Each updated instance returns to its previous revision, in batches.", Danger: true}
 	case "abort":
@@ -134,24 +138,24 @@ func (t target) cronAction(name, reason string) (a action, applies bool) {
 	if cron == nil {
 		return a, false
 	}
-	control := func(action core.CronAction) operation {
+	control := func(action fsm.CronAction) operation {
 		return func(ctx context.Context, s *service.Service, c service.Caller) (any, error) {
-			return s.ControlCron(ctx, c, core.CronControlled{Job: t.job.Key, Action: action, Reason: reason})
+			return s.ControlCron(ctx, c, fsm.CronControlled{Job: t.job.Key, Action: action, Reason: reason})
 		}
 	}
 	switch name {
 	case "pause-schedule":
-		return action{"Pause schedule", "No runs start until you resume the schedule. A run in progress continues.", false, control(core.CronPause)}, cron.Suspended == ""
+		return action{"Pause schedule", "No runs start until you resume the schedule. A run in progress continues.", false, control(fsm.CronPause)}, cron.Suspended == ""
 	case "resume-schedule":
-		return action{"Resume schedule", "The job runs again at its next scheduled time.", false, control(core.CronResume)}, cron.Suspended != ""
+		return action{"Resume schedule", "The job runs again at its next scheduled time.", false, control(fsm.CronResume)}, cron.Suspended != ""
 	}
 	const effect = "The job runs now, in addition to its schedule. If a run is still in progress, the job's cron_collision_policy applies."
-	return action{"Run now", effect, false, control(core.CronStart)}, true
+	return action{"Run now", effect, false, control(fsm.CronStart)}, true
 }
 
 func (t target) hostAction(name, reason string) (a action, applies bool) {
 	hosts := []string{t.host}
-	if t.drained {
+	if t.drain != nil {
 		const effect = "Tasks can be placed on this host again. Tasks that have moved away stay where they are."
 		return action{"Activate", effect, false, func(ctx context.Context, s *service.Service, c service.Caller) (any, error) {
 			return s.Activate(ctx, c, v1.Activation{Hosts: hosts})
@@ -164,7 +168,7 @@ func (t target) hostAction(name, reason string) (a action, applies bool) {
 }
 
 // permission returns the arguments of service.Principal.Authorize for a change to the target.
-func (t target) permission() (service.Role, core.Key) {
+func (t target) permission() (service.Role, fsm.Key) {
 	if t.job == nil {
 		return service.Admin, service.NoJob
 	}
@@ -179,7 +183,7 @@ func (t target) link() web.Link {
 	case t.instances == nil:
 		return jobLink(t.job.Key)
 	}
-	slot := core.Slot{Job: t.job.Key, Instance: t.instances[0]}
+	slot := fsm.Slot{Job: t.job.Key, Instance: t.instances[0]}
 	return web.Link{Text: slot.String(), To: instancePath(slot.Job, slot.Instance)}
 }
 

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
-// The page parses some sentences of executors and observers. These tests take them from their producers, so
-// that a rewording fails here. The literals in instance_test.go stand for older releases, and must not change.
+// These tests take their reports and overviews from this tree's executor and observer. The summaries in
+// instance_test.go have only sentences, like those of 0.15, and must not change.
 
 func TestBannerOfSupervisedHang(t *testing.T) {
 	const failure = "check web/up is unhealthy: 3 consecutive failures; last probe: timed out"
@@ -111,8 +111,8 @@ func TestBannerSetsOffSupervisedOutput(t *testing.T) {
 // The advice is part of a sentence of "dewar job why".
 func TestBannerKeepsAdviceAboutPreviousTask(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
-	f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
-	f.reportShop(core.Reported{Status: core.TaskFailed, Message: "Executor terminated", Reason: "REASON_EXECUTOR_TERMINATED"})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskFailed, Message: "Executor terminated", Reason: "REASON_EXECUTOR_TERMINATED"})
 	f.do("read", shopPage, nil).expect(200, "the previous task failed: Executor terminated", "check that dewar-shim").
 		expectAbsent("REASON_")
 }

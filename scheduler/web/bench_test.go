@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -40,7 +40,7 @@ func (f *fixture) openPages(b *testing.B) {
 	var fetched atomic.Int64
 	var browsers sync.WaitGroup
 	defer browsers.Wait()
-	key := func(i int) core.Key { return core.Key(fmt.Sprintf("role%d/prod/job%d", i%10, i%100)) }
+	key := func(i int) fsm.Key { return fsm.Key(fmt.Sprintf("role%d/prod/job%d", i%10, i%100)) }
 	for i := range 100 {
 		page := []string{"/", "/", "/", jobPath(key(i)), jobPath(key(i)), jobPath(key(i)), instancePath(key(i), 0), instancePath(key(i), 0), "/cluster", "/history"}[i%10]
 		user := "Basic " + base64.StdEncoding.EncodeToString(fmt.Appendf(nil, "user%d:", i/10))
@@ -63,7 +63,7 @@ func (f *fixture) openPages(b *testing.B) {
 	fetched.Store(0)
 	for b.Loop() {
 		for i := range 300 {
-			f.report(key(i), i/100, core.TaskFailed)
+			f.report(key(i), i/100, fsm.TaskFailed)
 			time.Sleep(100 * time.Millisecond)
 		}
 	}

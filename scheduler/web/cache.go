@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -36,7 +36,7 @@ type pageCache struct {
 	roundStart    time.Time
 	invalidatedAt time.Time // when all pages last counted as changed
 	cursor        uint64
-	jobs          map[core.Key]uint64 // cursor of each job's last event since invalidatedAt
+	jobs          map[fsm.Key]uint64 // cursor of each job's last event since invalidatedAt
 	pages         map[string]*cachedPage
 	size          int // total size of pages, in bytes
 }
@@ -50,8 +50,8 @@ func (c *pageCache) advance(reader *service.Reader, now time.Time) {
 	c.pages, c.size = map[string]*cachedPage{}, 0
 	if now.Sub(c.invalidatedAt) >= maxPageAge {
 		c.invalidatedAt = now
-		c.jobs = map[core.Key]uint64{}
-		c.cursor = reader.View(func(*core.State) {})
+		c.jobs = map[fsm.Key]uint64{}
+		c.cursor = reader.View(func(*fsm.State) {})
 	}
 	seen := c.cursor
 	for _, applied := range slices.Backward(reader.RecentEvents()) {
@@ -75,7 +75,7 @@ func (c *pageCache) version(reader *service.Reader, page string, now time.Time) 
 	case len(part) < 5:
 		return fmt.Sprint(c.invalidatedAt.UnixNano(), c.cursor)
 	case len(part) == 5 || part[5] == "versions":
-		return fmt.Sprint(c.invalidatedAt.UnixNano(), c.jobs[core.Key(strings.Join(part[2:5], "/"))])
+		return fmt.Sprint(c.invalidatedAt.UnixNano(), c.jobs[fsm.Key(strings.Join(part[2:5], "/"))])
 	}
 	return fmt.Sprint(c.roundStart.UnixNano()) // the log of an instance grows without events
 }
@@ -135,7 +135,12 @@ func (p *cachedPage) compress() {
 // the page gets a fresh one.
 func withCache(serve func(*pageRequest)) func(*pageRequest) {
 	return func(req *pageRequest) {
-		w, compressed := req.w, strings.Contains(req.r.Header.Get("Accept-Encoding"), "gzip")
+		w, release, ok := req.visitor.AwaitTurn(req.w, req.r, req.r.URL.Path)
+		if !ok {
+			return
+		}
+		defer release()
+		compressed := strings.Contains(req.r.Header.Get("Accept-Encoding"), "gzip")
 		name := fmt.Sprintln(req.visitor.Principal, compressed, req.r.URL.RequestURI())
 		p := req.cache.getPage(req.reader, name, web.WantsHTML(req.r))
 		p.once.Do(func() {

@@ -3,14 +3,13 @@ package web
 import (
 	"cmp"
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -21,10 +20,12 @@ type changePage struct {
 	Name, Reason, Problem string
 	Warning               string
 	Diff                  []fieldDiff // of a revert
-	Size                  int
+	Size                  string      // as the user has typed it
+	Update                *updateView // in progress; may be nil
 	Target                web.Link
 	Key                   string // idempotency key, in case the form is submitted twice
-	Version               string // revision and size of the job when the form was rendered
+	Version               string // see target.version
+	Outdated              bool   // the form was submitted with another version, so it is not offered again
 }
 
 // serveChange shows the confirmation form on GET and applies the change on POST.
@@ -33,7 +34,10 @@ func (req *pageRequest) serveChange() {
 	t, exists := req.parseTarget()
 	p := changePage{Name: req.r.FormValue("do"), Reason: req.r.PostFormValue("reason"), Key: cmp.Or(req.r.PostFormValue("key"), rand.Text())}
 	if j := t.job; j != nil {
-		p.Size, p.Version = j.Size, fmt.Sprint(max(j.Revision, j.Newest), "-", j.Size)
+		p.Size = cmp.Or(req.r.PostFormValue("size"), strconv.Itoa(j.Size))
+		if j.Update != nil {
+			p.Update = &updateView{Update: j.Update}
+		}
 	}
 	size, err := strconv.Atoi(req.r.PostFormValue("size"))
 	if err != nil {
@@ -55,6 +59,7 @@ func (req *pageRequest) serveChange() {
 	if p.Name == "revert" {
 		p.Diff = req.diffRevert(t)
 	}
+	p.Version = t.version(p.Name, p.Warning)
 	code := http.StatusOK
 	if req.r.Method == http.MethodPost {
 		p.Problem = req.applyChange(&p)
@@ -69,9 +74,12 @@ func (req *pageRequest) serveChange() {
 
 // parseTarget returns the target named in the request.
 func (req *pageRequest) parseTarget() (t target, exists bool) {
-	req.reader.View(func(s *core.State) {
+	req.reader.View(func(s *fsm.State) {
 		query := req.r.URL.Query() // the body is not read while the state is locked
-		t = target{job: s.Jobs[core.Key(query.Get("job"))], host: query.Get("host"), drained: s.Drains[query.Get("host")] != nil}
+		t = target{job: s.Jobs[fsm.Key(query.Get("job"))], host: query.Get("host"), drain: s.Drains[query.Get("host")]}
+		if t.job != nil {
+			t.stopped = stoppedInstances(s, t.job)
+		}
 	})
 	t.revision, _ = strconv.Atoi(req.r.URL.Query().Get("revision")) // no action applies to revision 0
 	if number := req.r.FormValue("instance"); number != "" {
@@ -88,10 +96,13 @@ func (req *pageRequest) applyChange(p *changePage) (problem string) {
 	if req.visitor.AuthDisabled && req.visitor.Name == "" {
 		return "Enter your name for the audit log."
 	}
-	if req.r.PostFormValue("seen") != p.Version {
-		return "The job has changed since this form was loaded. Review the job before you confirm."
-	}
 	caller := service.Caller{Principal: req.visitor.Principal, IdempotencyKey: p.Key}
+	if req.r.PostFormValue("seen") != p.Version {
+		req.reader.View(func(s *fsm.State) { p.Outdated = !caller.HasUsedKey(s) }) // a double click outdates its own form
+	}
+	if p.Outdated {
+		return p.Target.Text + " has changed since this form was loaded, so the change was not applied."
+	}
 	if _, err := p.apply(req.r.Context(), req.svc, caller); err != nil {
 		return "The change failed: " + err.Error()
 	}

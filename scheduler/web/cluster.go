@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -20,6 +20,7 @@ type clusterPage struct {
 	Count, More   int
 	Hosts         []*hostRow
 	Tasks         web.Table  // of Host
+	Lost          web.Table  // likewise
 	Volumes       volumeList // likewise
 	Offers, Nodes web.Table
 	Facts         [][]string
@@ -28,7 +29,7 @@ type clusterPage struct {
 func (req *pageRequest) serveCluster() {
 	p := &clusterPage{Search: req.r.FormValue("search"), Host: req.r.FormValue("host")}
 	hosts, hostTasks := req.readHosts(nil, p.Host)
-	p.Tasks = tasksTable("INSTANCE", hostTasks, func(t *core.Task) web.Cell {
+	p.Tasks = tasksTable("INSTANCE", hostTasks, func(t *fsm.Task) web.Cell {
 		return web.Cell{Text: t.Slot().String(), To: taskURL(t), Broken: service.SeverityOf(service.TaskState(t)) == service.SeverityFailing}
 	})
 	words := parseSearch(p.Search)
@@ -46,15 +47,42 @@ func (req *pageRequest) serveCluster() {
 	}
 	p.More = p.Count - len(p.Hosts)
 	for _, row := range p.Hosts {
-		row.Buttons = req.buttons(target{host: row.Host, drained: row.drain != nil}, "drain", "activate")
+		row.Buttons = req.buttons(target{host: row.Host, drain: row.drain}, "drain", "activate")
 	}
 	req.readOffers(p)
 	if p.Host == "" {
 		req.readNodes(p)
 	} else {
+		req.reader.View(func(s *fsm.State) { p.Lost = lostTasksTable(s, p.Host) })
 		p.Volumes = req.listVolumes(service.NoJob, func(v v1.Volume) bool { return v.Host == p.Host })
 	}
 	req.render(http.StatusOK, "cluster.html", cmp.Or(sanitize(p.Host), "Cluster"), p)
+}
+
+// lostTasksTable lists the tasks that were lost on a host, newest first, and where their instances are now.
+func lostTasksTable(s *fsm.State, host string) web.Table {
+	var lost []*fsm.Task
+	for _, t := range s.Tasks {
+		if t.Host == host && t.Status == fsm.TaskLost {
+			lost = insertBounded(lost, t, func(a, b *fsm.Task) int {
+				return cmp.Or(b.Since().Compare(a.Since()), cmp.Compare(a.Number, b.Number))
+			})
+		}
+	}
+	table := web.Table{Head: []string{"INSTANCE", "LOST AT", "STATE", "NOW ON"}}
+	for _, t := range lost {
+		row := web.Cells(t.Slot().String(), formatTime(t.Since()), string(t.Status), "")
+		row[0].To = taskURL(t)
+		if inst := s.Instances[t.Slot()]; inst != nil && inst.Task != t.ID && s.Tasks[inst.Task] != nil {
+			replacement := s.Tasks[inst.Task]
+			row[2].Text = string(service.TaskState(replacement))
+			if replacement.Host != "" {
+				row[3] = web.Cell{Text: sanitize(replacement.Host), To: hostURL(replacement.Host)}
+			}
+		}
+		table.Rows = append(table.Rows, row)
+	}
+	return table.WithoutEmpty()
 }
 
 func (req *pageRequest) readOffers(p *clusterPage) {

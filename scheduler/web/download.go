@@ -5,16 +5,16 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 // serveDownload streams the complete log of a task.
 func (req *pageRequest) serveDownload() {
-	var t *core.Task
+	var t *fsm.Task
 	var framework string
-	req.reader.View(func(s *core.State) { t, framework = s.Tasks[req.r.PathValue("task")], s.Framework })
+	req.reader.View(func(s *fsm.State) { t, framework = s.Tasks[req.r.PathValue("task")], s.Framework })
 	key := service.NoJob
 	if t != nil {
 		key = t.Job

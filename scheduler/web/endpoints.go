@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 )
 
 // endpointFacts returns the DNS name of a job and, for each named port, the first few addresses
 // at which it is serving.
-func (req *pageRequest) endpointFacts(key core.Key) (facts [][]string) {
+func (req *pageRequest) endpointFacts(key fsm.Key) (facts [][]string) {
 	const maxAddresses = 5
 	if name := req.reader.DNSName(key); name != "" {
 		facts = append(facts, []string{"DNS name", name})

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/api"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
@@ -45,7 +45,7 @@ func newFixture(t testing.TB, loop service.Loop, roles ...string) *fixture {
 	f.must(err)
 	t.Cleanup(func() { f.must(f.Store.Close()) })
 	<-f.Store.Leading()
-	config := service.Config{Store: f.Store, Loop: loop, DNSName: func(key core.Key) string {
+	config := service.Config{Store: f.Store, Loop: loop, DNSName: func(key fsm.Key) string {
 		role, environment, name := key.Parts()
 		return name + "." + environment + "." + role + ".test"
 	}}
@@ -85,7 +85,7 @@ func (f *fixture) must(err error) {
 	}
 }
 
-func (f *fixture) propose(events ...core.Event) {
+func (f *fixture) propose(events ...fsm.Event) {
 	f.Helper()
 	for batch := range slices.Chunk(events, 1000) {
 		for i := range batch {
@@ -101,7 +101,7 @@ func (f *fixture) propose(events ...core.Event) {
 	}
 }
 
-func (f *fixture) newJob(key core.Key, fields, secret string) task.Job {
+func (f *fixture) newJob(key fsm.Key, fields, secret string) task.Job {
 	f.Helper()
 	role, environment, name := key.Parts()
 	return f.parseJob(fmt.Sprintf("jobs: [{role: %s, environment: %s, name: %s, cluster: c, %s, "+
@@ -117,40 +117,40 @@ func (f *fixture) parseJob(yaml string) task.Job {
 	return *found.Entries[0].Job
 }
 
-func (f *fixture) create(key core.Key, fields string) {
+func (f *fixture) create(key fsm.Key, fields string) {
 	f.Helper()
-	f.propose(core.Event{Created: &core.Created{Job: f.newJob(key, fields, "secret1")}})
+	f.propose(fsm.Event{Created: &fsm.Created{Job: f.newJob(key, fields, "secret1")}})
 }
 
 func (f *fixture) update(secret string) {
 	f.Helper()
-	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob("www/prod/web", "service: true, instances: 3", secret)}})
+	f.propose(fsm.Event{Updated: &fsm.Updated{Job: f.newJob("www/prod/web", "service: true, instances: 3", secret)}})
 }
 
 // populate creates services in ten roles, and marks all tasks as running on the given number of agents.
 func (f *fixture) populate(jobs, instances, agents int) {
-	var events []core.Event
+	var events []fsm.Event
 	j := f.newJob("r/prod/n", fmt.Sprint("service: true, instances: ", instances), "x")
 	for i := range jobs {
 		j.Role, j.Name = fmt.Sprint("role", i%10), fmt.Sprint("job", i)
-		events = append(events, core.Event{Created: &core.Created{Job: j}})
+		events = append(events, fsm.Event{Created: &fsm.Created{Job: j}})
 	}
 	f.propose(events...)
 	events = nil
-	f.Store.View(func(s *core.State) {
+	f.Store.View(func(s *fsm.State) {
 		for id, t := range s.Tasks {
 			host := fmt.Sprint("host", int(t.Number-1)%agents)
-			events = append(events, core.Event{Assigned: &core.Assigned{Task: id, Agent: host, Host: host}}, core.Event{Reported: &core.Reported{Task: id, Status: core.TaskRunning}})
+			events = append(events, fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: host, Host: host}}, fsm.Event{Reported: &fsm.Reported{Task: id, Status: fsm.TaskRunning}})
 		}
 	})
 	f.propose(events...)
 }
 
 // report reports a status for the task of an instance.
-func (f *fixture) report(key core.Key, instance int, status core.Status) {
-	r := &core.Reported{Status: status, Message: "out of luck"}
-	f.Store.View(func(s *core.State) { r.Task = s.Instances[core.Slot{Job: key, Instance: instance}].Task })
-	f.propose(core.Event{Reported: r})
+func (f *fixture) report(key fsm.Key, instance int, status fsm.Status) {
+	r := &fsm.Reported{Status: status, Message: "out of luck"}
+	f.Store.View(func(s *fsm.State) { r.Task = s.Instances[fsm.Slot{Job: key, Instance: instance}].Task })
+	f.propose(fsm.Event{Reported: r})
 }
 
 // response is a page that was fetched.

@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
 func (f *fixture) reportHealth(instance int, summary health.Summary) {
-	r := &core.Reported{Status: core.TaskRunning, Reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED", Health: &summary}
-	f.Store.View(func(s *core.State) { r.Task = s.Instances[core.Slot{Job: "www/prod/web", Instance: instance}].Task })
-	f.propose(core.Event{Reported: r})
+	r := &fsm.Reported{Status: fsm.TaskRunning, Reason: "REASON_TASK_HEALTH_CHECK_STATUS_UPDATED", Health: &summary}
+	f.Store.View(func(s *fsm.State) { r.Task = s.Instances[fsm.Slot{Job: "www/prod/web", Instance: instance}].Task })
+	f.propose(fsm.Event{Reported: r})
 }
 
 func TestPagesShowHealth(t *testing.T) {
@@ -36,13 +36,13 @@ func TestPagesShowHealth(t *testing.T) {
 
 func TestPagesShowRestartBudget(t *testing.T) {
 	f := newFixture(t, service.Loop{})
-	f.propose(core.Event{Killed: &core.Killed{Job: "www/prod/web"}})
+	f.propose(fsm.Event{Killed: &fsm.Killed{Job: "www/prod/web"}})
 	f.create("www/prod/web", "service: true, instances: 3, restart_budget: {max_unavailable: 1}")
 	request := health.RestartRequest{ID: 1, State: health.RestartWaiting, Check: "db", Since: 1}
 	for i := range 3 {
 		f.reportHealth(i, health.Summary{Listed: true, Restart: request.Handle()})
 	}
-	f.propose(core.Event{RestartsReviewed: &core.RestartsReviewed{Job: "www/prod/web"}})
+	f.propose(fsm.Event{RestartsReviewed: &fsm.RestartsReviewed{Job: "www/prod/web"}})
 	request.State = health.RestartGranted
 	f.reportHealth(0, health.Summary{Reason: "check db is failing", Restart: request.Handle()})
 
@@ -56,9 +56,9 @@ func TestPagesShowRestartBudget(t *testing.T) {
 
 func TestBannerHasProbeResult(t *testing.T) {
 	f := newRunningFixture(t, service.Loop{})
-	f.propose(core.Event{Reported: &core.Reported{
-		Task: f.taskID(webKey, 0), Status: core.TaskRunning, Ready: new(false),
-		Message: "Check p/db is failing: status 503", Health: &health.Summary{Reason: "check p/db is failing"},
+	f.propose(fsm.Event{Reported: &fsm.Reported{
+		Task: f.taskID(webKey, 0), Status: fsm.TaskRunning, Ready: new(false),
+		Message: "Check p/db is failing: status 503", Health: &health.Summary{Reason: "check p/db is failing", Cause: health.CauseCheck},
 	}})
 	f.do("", webJob+"/0", nil).expect(200, "causes reasons", "check p/db is failing: status 503", "<h2>Log")
 }

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -24,15 +24,15 @@ type event struct {
 	web.Link
 	At                    time.Time
 	State, By, Host, Note string
-	job                   core.Key
-	task                  *core.Task // set for a task event, whose Link is built only if the event is shown
+	job                   fsm.Key
+	task                  *fsm.Task // set for a task event, whose Link is built only if the event is shown
 	kind                  string
 }
 
 // eventFilter selects events. The zero value selects all.
 type eventFilter struct {
-	Job    core.Key
-	Kind   string // people, failures, task, or a core.Subject
+	Job    fsm.Key
+	Kind   string // people, failures, task, or a fsm.Subject
 	Search string
 	before uint64 // a cursor
 	brief  bool   // omit transient task statuses, and all but the newest events of a noisy job
@@ -53,7 +53,7 @@ type historyPage struct {
 
 func (req *pageRequest) serveHistory() {
 	p := historyPage{
-		eventFilter: eventFilter{Job: core.Key(req.r.FormValue("job")), Kind: req.r.FormValue("kind"), Search: req.r.FormValue("search")},
+		eventFilter: eventFilter{Job: fsm.Key(req.r.FormValue("job")), Kind: req.r.FormValue("kind"), Search: req.r.FormValue("search")},
 		Kinds:       [][2]string{{"", "all"}, {"people", "audit log"}, {"failures", "failures"}, {"task", "tasks"}, {v1.AboutUpdate, "updates"}, {v1.AboutRun, "cron runs"}, {v1.AboutRestart, "restarts"}, {v1.AboutHost, "hosts"}},
 	}
 	p.before, _ = strconv.ParseUint(req.r.FormValue("before"), 10, 64) // 0, if absent, selects the newest events
@@ -69,7 +69,7 @@ func (req *pageRequest) serveHistory() {
 // more. For a log entry that changed many tasks, only the first tasks are listed.
 func (req *pageRequest) findEvents(f eventFilter, maxEvents int) (found []event, older uint64) {
 	recent, words := req.reader.RecentEvents(), parseSearch(f.Search)
-	later, noisyRows := laterStates{}, map[core.Key]int{}
+	later, noisyRows := laterStates{}, map[fsm.Key]int{}
 	if f.brief {
 		recent = recent[max(0, len(recent)-maxBriefEntries):]
 	}
@@ -129,38 +129,40 @@ func (later laterStates) record(e *event) (superseded bool) {
 	case next == e.State, e.State == v1.TaskKilling && next == v1.TaskKilled:
 		return true
 	}
-	return service.SeverityOf(core.Status(e.State)) < service.SeverityFailing && service.IsStarting(e.task.Events)
+	return service.SeverityOf(fsm.Status(e.State)) < service.SeverityFailing && service.IsStarting(e.task.Events)
 }
 
 // changeState returns the state that pages show for a change to an update, a cron run, a host or a restart.
-func changeState(c core.Change) string {
+func changeState(c fsm.Change) string {
 	switch c.About {
-	case core.AboutUpdate:
-		return service.UpdateStates[core.UpdateStatus(c.Status)]
-	case core.AboutRun:
+	case fsm.AboutUpdate:
+		return service.UpdateStates[fsm.UpdateStatus(c.Status)]
+	case fsm.AboutRun:
 		return cronRunState(c.Status, c.Result)
 	}
 	return strings.ToUpper(c.Status)
 }
 
 func (f *eventFilter) matches(e *event) bool {
-	level := service.SeverityOf(core.Status(e.State))
+	level := service.SeverityOf(fsm.Status(e.State))
 	switch {
 	case f.Job != "" && e.job != f.Job, f.brief && (level == service.SeverityChanging || e.State == v1.TaskPending):
 		return false
 	case f.Kind == "failures":
-		return level == service.SeverityFailing || e.State == service.UpdateStates[core.RolledBack] || e.State == service.UpdateStates[core.UpdateFailed]
+		return level == service.SeverityFailing || e.State == service.UpdateStates[fsm.RolledBack] || e.State == service.UpdateStates[fsm.UpdateFailed]
+	case f.Kind == v1.AboutHost && e.task != nil: // the log records the loss of a host only as that of its tasks
+		return e.task.Status == fsm.TaskLost || e.task.Status == fsm.TaskPartitioned
 	}
 	return f.Kind == "" || f.Kind == e.kind
 }
 
-// eventsOf yields the user request in a log entry, if any, followed by the changes it caused.
+// eventsOf yields the user request in a log entry, if any, followed by the changes it caused, newest first.
 func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 	return func(yield func(event) bool) {
 		if e, ok := describeRequest(&applied.Event); ok && !yield(e) {
 			return
 		}
-		for _, c := range applied.Changes {
+		for _, c := range slices.Backward(applied.Changes) {
 			// A search must find the words of a message with a code, and the commands as they are shown.
 			e := event{Link: jobLink(c.Job), State: changeState(c), Note: storedMessage(c.Message), job: c.Job, kind: string(c.About)}
 			if c.Host != "" {
@@ -179,16 +181,15 @@ func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 }
 
 // eventNote explains the state of a task; a crash loop, by its last failure.
-func eventNote(t *core.Task) string {
+func eventNote(t *fsm.Task) string {
 	if service.TaskState(t) != service.StateCrashLoop || t.Health.LastFailure.Process == "" {
 		return service.ExplainingStep(t).Message
 	}
-	f := t.Health.LastFailure
-	return (&v1.ProcessFailure{Process: f.Process, Exit: f.Exit, Output: f.Output}).String()
+	return t.Health.LastFailure.DescribeWithOutput()
 }
 
 // describeRequest describes an event that a user can cause. It reports false for other events.
-func describeRequest(e *core.Event) (out event, ok bool) {
+func describeRequest(e *fsm.Event) (out event, ok bool) {
 	r, ok := service.DescribeRequest(e)
 	if !ok {
 		return out, false

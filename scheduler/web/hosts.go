@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
@@ -29,7 +29,7 @@ type hostRow struct {
 	lastStart           time.Time // when a task last started to run
 	freedSinceOffer     bool      // a task has exited since the last offer, so free is too low
 	severity            service.Severity
-	drain               *core.Drain
+	drain               *fsm.Drain
 }
 
 // gauge shows how much of a resource this scheduler's tasks use.
@@ -43,7 +43,7 @@ type hostRows map[string]*hostRow
 
 // readHosts returns the rows of the selected hosts, or of all if selected is nil, and the active
 // tasks on the named host. Drained hosts must be among those selected.
-func (req *pageRequest) readHosts(selected map[string]bool, host string) (hostRows, []*core.Task) {
+func (req *pageRequest) readHosts(selected map[string]bool, host string) (hostRows, []*fsm.Task) {
 	isSelected := func(host string) bool { return selected == nil || selected[host] }
 	hosts := hostRows{}
 	for _, f := range req.reader.FreeCapacity() {
@@ -56,9 +56,9 @@ func (req *pageRequest) readHosts(selected map[string]bool, host string) (hostRo
 			row.attributes = f.Agent.Attributes
 		}
 	}
-	state := core.State{Agents: map[string]*core.Agent{}} // a copy, because viewing the state blocks the log
-	var tasks []*core.Task
-	req.reader.View(func(s *core.State) {
+	state := fsm.State{Agents: map[string]*fsm.Agent{}} // a copy, because viewing the state blocks the log
+	var tasks []*fsm.Task
+	req.reader.View(func(s *fsm.State) {
 		state.Jobs, state.Drains = maps.Clone(s.Jobs), maps.Clone(s.Drains)
 		for id, a := range s.Agents {
 			if isSelected(a.Host) {
@@ -66,7 +66,7 @@ func (req *pageRequest) readHosts(selected map[string]bool, host string) (hostRo
 			}
 		}
 		if selected == nil {
-			tasks = make([]*core.Task, 0, len(s.Tasks))
+			tasks = make([]*fsm.Task, 0, len(s.Tasks))
 		}
 		for _, t := range s.Tasks {
 			if isSelected(t.Host) {
@@ -122,13 +122,13 @@ func (hosts hostRows) getOrCreate(host string) *hostRow {
 
 // addTasks adds each task to the totals of its host, and returns the active tasks on the named
 // host.
-func (hosts hostRows) addTasks(s *core.State, tasks []*core.Task, host string) (hostTasks []*core.Task) {
+func (hosts hostRows) addTasks(s *fsm.State, tasks []*fsm.Task, host string) (hostTasks []*fsm.Task) {
 	for _, t := range tasks {
 		if t.Host == "" {
 			continue
 		}
 		row := hosts.getOrCreate(t.Host)
-		if t.Status == core.TaskLost && t.Since().After(row.lastLoss) {
+		if t.Status == fsm.TaskLost && t.Since().After(row.lastLoss) {
 			row.lastLoss = t.Since()
 		}
 		if t.Ran.After(row.lastStart) {
@@ -141,7 +141,7 @@ func (hosts hostRows) addTasks(s *core.State, tasks []*core.Task, host string) (
 		r := resourcesOf(s.Config(t))
 		row.Tasks, row.used = row.Tasks+1, addResources(row.used, place.Resources{CPU: r.CPU, RAM: r.RAM, Disk: r.Disk})
 		row.used = addResources(row.used, place.DefaultOverhead) // of its executor
-		if t.Status == core.TaskPartitioned {
+		if t.Status == fsm.TaskPartitioned {
 			row.State, row.severity = string(t.Status), service.SeverityFailing
 			row.Note = "unreachable since " + formatTime(t.Since()) + "; its tasks may still be running"
 		} else if row.severity == service.SeverityOK {
@@ -155,7 +155,7 @@ func (hosts hostRows) addTasks(s *core.State, tasks []*core.Task, host string) (
 }
 
 // markUnavailable marks the hosts on which no tasks are placed.
-func (hosts hostRows) markUnavailable(s *core.State, now time.Time) {
+func (hosts hostRows) markUnavailable(s *fsm.State, now time.Time) {
 	for _, a := range s.Agents {
 		row := hosts.getOrCreate(a.Host)
 		row.attributes = a.Attributes

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -52,7 +52,7 @@ func (p *instancePage) explainTasks(why v1.Why, overview taskview.Overview, show
 	if p.newest != nil {
 		e := p.newExplainer(p.newest, overview, showOutput)
 		instance.Causes = p.orderCauses(instance, e)
-		if old := p.previous; old != nil && old.Status == core.TaskRunning && !old.Ready() {
+		if old := p.previous; old != nil && old.Status == fsm.TaskRunning && !old.Ready() {
 			sentences := p.newExplainer(old, overview, showOutput).explain(statusMessage(old))
 			instance.Causes = append(instance.Causes, "the old task is not ready: "+cmp.Or(sentences...))
 		}
@@ -65,7 +65,7 @@ func (p *instancePage) explainTasks(why v1.Why, overview taskview.Overview, show
 }
 
 // newExplainer returns the explainer for t. overview is that of the page's task.
-func (p *instancePage) newExplainer(t *core.Task, overview taskview.Overview, showOutput bool) taskExplainer {
+func (p *instancePage) newExplainer(t *fsm.Task, overview taskview.Overview, showOutput bool) taskExplainer {
 	e := taskExplainer{task: t, config: p.job.Configs[t.Revision], showOutput: showOutput}
 	if t == p.Task {
 		e.overview = overview
@@ -128,15 +128,15 @@ func (p *instancePage) orderCauses(instance *v1.WhyInstance, e taskExplainer) []
 	switch previous := p.previous; {
 	case previous == nil || previous.Status.Active() || !t.Status.Active():
 	case p.State == service.StateCrashLoop && failure == "":
-		first = append(first, p.explainPrevious(instance))
+		first = append(first, p.explainPrevious())
 	case p.Task == previous, hasFailedRecently(previous):
-		last = append(last, p.explainPrevious(instance))
+		last = append(last, p.explainPrevious())
 	}
 	return slices.DeleteFunc(slices.Concat(first, sentences, last), func(s string) bool { return s == "" })
 }
 
-func hasFailedRecently(t *core.Task) bool {
-	return (t.Status == core.TaskFailed || t.Status == core.TaskLost) && time.Since(t.Since()) < recentFailureAge
+func hasFailedRecently(t *fsm.Task) bool {
+	return (t.Status == fsm.TaskFailed || t.Status == fsm.TaskLost) && time.Since(t.Since()) < recentFailureAge
 }
 
 func hasCause(instance *v1.WhyInstance, code string) bool {
@@ -144,18 +144,14 @@ func hasCause(instance *v1.WhyInstance, code string) bool {
 }
 
 // explainPrevious describes how the task before the newest has ended.
-func (p *instancePage) explainPrevious(instance *v1.WhyInstance) string {
+func (p *instancePage) explainPrevious() string {
 	t := p.previous
-	message := statusMessage(t)
-	if i := slices.IndexFunc(instance.Details, func(c v1.Cause) bool { return c.Code == v1.CausePreviousTask }); i >= 0 {
-		_, detail, _ := strings.Cut(instance.Details[i].Message, " "+string(t.Status)+": ") // it may add advice
-		message = cmp.Or(withoutMesosReason(detail, t), message)
-	}
-	if p.Task == t && t.Status == core.TaskFailed && p.State == service.StateCrashLoop {
+	message := cmp.Or(service.StatusMessage(t), statusMessage(t))
+	if p.Task == t && t.Status == fsm.TaskFailed && p.State == service.StateCrashLoop {
 		return message // the page says which task, where and when
 	}
 	heading := "the previous task " + strings.ToLower(string(t.Status))
-	if t.Status == core.TaskLost || t.Status == core.TaskKilled {
+	if t.Status == fsm.TaskLost || t.Status == fsm.TaskKilled {
 		heading = "the previous task was " + strings.ToLower(string(t.Status))
 	}
 	if p.Task != t && t.Host != "" {
@@ -166,14 +162,14 @@ func (p *instancePage) explainPrevious(instance *v1.WhyInstance) string {
 
 // cutStatusHeading returns a cause without the status and host of t, which the top of the page has. It
 // reports whether the cause began with those.
-func cutStatusHeading(cause string, t *core.Task) (rest string, found bool) {
+func cutStatusHeading(cause string, t *fsm.Task) (rest string, found bool) {
 	rest, found = strings.CutPrefix(cause, service.StatusHeading(t.Status, t.Host))
 	return withoutMesosReason(strings.TrimLeft(rest, ":; "), t), found
 }
 
 // withoutMesosReason removes the name of Mesos' reason from a sentence about the status of t. If there is
 // no other message, it spells the name as words.
-func withoutMesosReason(sentence string, t *core.Task) string {
+func withoutMesosReason(sentence string, t *fsm.Task) string {
 	reason := service.ExplainingStep(t).Reason
 	if reason == "" {
 		return sentence
@@ -184,16 +180,15 @@ func withoutMesosReason(sentence string, t *core.Task) string {
 
 // ownFailure describes the last failure of a process in a task, or returns "". It also does so if the task
 // has failed, because its final message then has the cause, which need not be that process.
-func ownFailure(t *core.Task) string {
-	if t.Health == nil || t.Health.LastFailure.Process == "" || t.Status == core.TaskFailed {
+func ownFailure(t *fsm.Task) string {
+	if t.Health == nil || t.Health.LastFailure.Process == "" || t.Status == fsm.TaskFailed {
 		return ""
 	}
-	f := t.Health.LastFailure
-	return (&v1.ProcessFailure{Process: f.Process, Exit: f.Exit, Output: f.Output}).String()
+	return t.Health.LastFailure.DescribeWithOutput()
 }
 
 // splitConsequence separates the message of a task that has ended from what the scheduler has made of it.
-func splitConsequence(status string, t *core.Task) []string {
+func splitConsequence(status string, t *fsm.Task) []string {
 	message := text.RedactURLs(jobs.Message(service.ExplainingStep(t).Message))
 	if consequence, ok := strings.CutPrefix(text.RedactURLs(status), message+"; "); ok {
 		return []string{message, consequence}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -15,7 +15,7 @@ import (
 const (
 	maxTimelineRows = 10
 
-	// These describe the time for which a task may have lost steps; see core.Task.HistoryGap.
+	// These describe the time for which a task may have lost steps; see fsm.Task.HistoryGap.
 	gapState = "UNKNOWN"
 	gapNote  = "changes omitted, if any: only the first and the latest are kept"
 )
@@ -23,29 +23,29 @@ const (
 // phase is a color of the timeline, and the states that have it.
 type phase struct {
 	name   string
-	states []core.Status
+	states []fsm.Status
 }
 
 // phases is in the order of the legend. A task that has finished or was killed has no mark; its bar just ends.
 var phases = []phase{
-	{"WAITING", []core.Status{core.TaskThrottled, core.TaskPending}},
-	{"STARTING", []core.Status{core.TaskAssigned, core.TaskStarting}},
-	{"RUNNING", []core.Status{core.TaskRunning}},
-	{"NOT_READY", []core.Status{service.StateNotReady, core.TaskKilling, core.TaskPartitioned}},
-	{"FAILED", []core.Status{core.TaskFailed, core.TaskLost}},
+	{"WAITING", []fsm.Status{fsm.TaskThrottled, fsm.TaskPending}},
+	{"STARTING", []fsm.Status{fsm.TaskAssigned, fsm.TaskStarting}},
+	{"RUNNING", []fsm.Status{fsm.TaskRunning}},
+	{"NOT_READY", []fsm.Status{service.StateNotReady, fsm.TaskKilling, fsm.TaskPartitioned}},
+	{"FAILED", []fsm.Status{fsm.TaskFailed, fsm.TaskLost}},
 	{gapState, nil},
 }
 
 // describeHistory sets the timeline and the tables of the past. tasks are sorted newest first.
-func (p *instancePage) describeHistory(tasks []*core.Task) {
+func (p *instancePage) describeHistory(tasks []*fsm.Task) {
 	p.Timeline = taskTimeline(tasks[:min(len(tasks), maxTimelineRows)], time.Now())
 	p.Steps = p.stepsTable()
-	others := slices.DeleteFunc(slices.Clone(tasks), func(t *core.Task) bool {
+	others := slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool {
 		explainedAtTop := t == p.newest && t.Host == "" && !p.Earlier
 		return t == p.Task || explainedAtTop
 	})
 	others = others[:min(len(others), maxRows)]
-	p.OtherTasks = tasksTable("TASK", others, func(t *core.Task) web.Cell { return web.Cell{Text: t.ID, To: taskURL(t)} })
+	p.OtherTasks = tasksTable("TASK", others, func(t *fsm.Task) web.Cell { return web.Cell{Text: t.ID, To: taskURL(t)} })
 	if note := slices.Index(p.OtherTasks.Head, ""); note >= 0 {
 		for i, t := range others {
 			if cell := p.Banner.noteCell(statusMessage(t)); cell.Links != nil {
@@ -56,7 +56,7 @@ func (p *instancePage) describeHistory(tasks []*core.Task) {
 }
 
 // taskTimeline draws a row for each task.
-func taskTimeline(tasks []*core.Task, now time.Time) web.Timeline {
+func taskTimeline(tasks []*fsm.Task, now time.Time) web.Timeline {
 	from := now
 	var rows []web.TimelineRow
 	for _, t := range tasks {
@@ -77,7 +77,7 @@ func taskTimeline(tasks []*core.Task, now time.Time) web.Timeline {
 }
 
 // taskBars returns a bar for each step of a task, with the exact state in its title, and one for a gap.
-func taskBars(t *core.Task, now time.Time) (bars []web.Bar) {
+func taskBars(t *fsm.Task, now time.Time) (bars []web.Bar) {
 	if gap := t.HistoryGap(); gap >= 0 {
 		bars = append(bars, web.Bar{State: gapState, Title: gapNote, To: taskURL(t), From: t.Events[gap-1].At, Until: t.Events[gap].At})
 	}
@@ -102,20 +102,20 @@ func taskBars(t *core.Task, now time.Time) (bars []web.Bar) {
 }
 
 // barState returns the state that gives step i its color. A start looks healthy only once it has succeeded.
-func barState(steps []core.Step, i int) core.Status {
+func barState(steps []fsm.Step, i int) fsm.Status {
 	state := stepState(steps[i])
 	switch state {
-	case core.TaskAssigned, core.TaskStarting, service.StateNotReady:
+	case fsm.TaskAssigned, fsm.TaskStarting, service.StateNotReady:
 		if service.IsStarting(steps[:i+1]) && slices.ContainsFunc(steps, isReadyOrFinished) {
-			return core.TaskStarting
+			return fsm.TaskStarting
 		}
 		return service.StateNotReady
 	}
 	return state
 }
 
-func isReadyOrFinished(s core.Step) bool {
-	return stepState(s) == core.TaskRunning || s.Status == core.TaskFinished
+func isReadyOrFinished(s fsm.Step) bool {
+	return stepState(s) == fsm.TaskRunning || s.Status == fsm.TaskFinished
 }
 
 // stepsTable lists the status changes of the page's task, newest first. The steps of its start are one row.
@@ -126,12 +126,12 @@ func (p *instancePage) stepsTable() web.Table {
 		if i+1 == p.Task.HistoryGap() {
 			table.Rows = append(table.Rows, web.Cells("…", gapState, "", gapNote))
 		}
-		starting := s.Status != core.TaskThrottled && service.IsStarting(steps[:i+1])
-		if starting && i+1 < len(steps) && (steps[i+1].Status == core.TaskRunning || service.IsStarting(steps[:i+2])) {
+		starting := s.Status != fsm.TaskThrottled && service.IsStarting(steps[:i+1])
+		if starting && i+1 < len(steps) && (steps[i+1].Status == fsm.TaskRunning || service.IsStarting(steps[:i+2])) {
 			continue
 		}
 		note := storedMessage(s.Message)
-		if note == "" && i > 0 && s.Status == core.TaskRunning && service.IsStarting(steps[:i]) {
+		if note == "" && i > 0 && s.Status == fsm.TaskRunning && service.IsStarting(steps[:i]) {
 			note = format.Duration(s.At.Sub(steps[0].At)) + " after the task was created"
 		}
 		row := web.Cells(formatTime(s.At), string(stepState(s)), sanitize(enumWords(service.StepReason(s))))
@@ -140,8 +140,8 @@ func (p *instancePage) stepsTable() web.Table {
 	return table.WithoutEmpty()
 }
 
-func stepState(s core.Step) core.Status {
-	if s.Status == core.TaskRunning && s.Unready {
+func stepState(s fsm.Step) fsm.Status {
+	if s.Status == fsm.TaskRunning && s.Unready {
 		return service.StateNotReady
 	}
 	return s.Status

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -14,12 +14,12 @@ func TestHistoryShowsForgottenChangesAsGap(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
 	id := f.taskID(shopKey, 0)
-	var task *core.Task
+	var task *fsm.Task
 	var changes []time.Time
 	flap := func(count int) {
 		for i := range count {
-			f.reportShop(core.Reported{Status: core.TaskRunning, Health: &health.Summary{Ready: i%2 == 1}})
-			f.Store.View(func(s *core.State) { task = s.Tasks[id] })
+			f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Ready: i%2 == 1}})
+			f.Store.View(func(s *fsm.State) { task = s.Tasks[id] })
 			changes = append(changes, task.Since())
 		}
 	}
@@ -38,19 +38,19 @@ func TestHistoryShowsForgottenChangesAsGap(t *testing.T) {
 func TestOnlySuccessfulStartHasItsOwnColor(t *testing.T) {
 	const starting, notReady = `<rect class="is-starting"`, `<rect class="is-not_ready"`
 	for name, test := range map[string]struct {
-		report       core.Reported
+		report       fsm.Reported
 		want, absent string
 	}{
-		"ready":      {report: core.Reported{Status: core.TaskRunning}, want: starting, absent: notReady},
-		"finished":   {report: core.Reported{Status: core.TaskFinished}, want: starting, absent: notReady},
-		"failed":     {report: core.Reported{Status: core.TaskFailed}, want: notReady, absent: starting},
-		"crash loop": {report: core.Reported{Status: core.TaskStarting, Health: &health.Summary{CrashLoop: "web"}}, want: notReady, absent: starting},
-		"not ready":  {report: core.Reported{Status: core.TaskRunning, Health: &health.Summary{}}, want: notReady, absent: starting},
+		"ready":      {report: fsm.Reported{Status: fsm.TaskRunning}, want: starting, absent: notReady},
+		"finished":   {report: fsm.Reported{Status: fsm.TaskFinished}, want: starting, absent: notReady},
+		"failed":     {report: fsm.Reported{Status: fsm.TaskFailed}, want: notReady, absent: starting},
+		"crash loop": {report: fsm.Reported{Status: fsm.TaskStarting, Health: &health.Summary{CrashLoop: "web"}}, want: notReady, absent: starting},
+		"not ready":  {report: fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{}}, want: notReady, absent: starting},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newShopFixture(t, service.Loop{})
-			f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
-			f.reportShop(core.Reported{Status: core.TaskStarting})
+			f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
+			f.reportShop(fsm.Reported{Status: fsm.TaskStarting})
 			f.reportShop(test.report)
 			f.do("read", shopPage, nil).expect(200, test.want).expectAbsent(test.absent)
 		})

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -26,20 +26,20 @@ func newShopFixture(t *testing.T, loop service.Loop) *fixture {
 	f := newFixture(t, loop, "read", "deploy")
 	job := f.parseJob(`jobs: [{role: www, environment: prod, name: shop, cluster: c, service: true, task: {resources: {cpu: 1, ram: 1GB, disk: 1GB},
 		processes: [{name: web, cmdline: serve, restart: always, checks: [{name: db, role: readiness, shell: ping}, {name: up, shell: ping}]}]}}]`)
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}}, core.Event{Created: &core.Created{Job: job}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}}, fsm.Event{Created: &fsm.Created{Job: job}})
 	return f
 }
 
-func (f *fixture) reportShop(r core.Reported) {
+func (f *fixture) reportShop(r fsm.Reported) {
 	r.Task = f.taskID(shopKey, 0)
-	f.propose(core.Event{Reported: &r})
+	f.propose(fsm.Event{Reported: &r})
 }
 
 // failLaunch places the pending task on a host, where it ends without having run. It returns the task's ID.
-func (f *fixture) failLaunch(host string, r core.Reported) string {
+func (f *fixture) failLaunch(host string, r fsm.Reported) string {
 	id := f.taskID(shopKey, 0)
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: host, Host: host, Ports: map[string]int{"http": 31000}}})
-	f.reportShop(core.Reported{Status: core.TaskStarting})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: host, Host: host, Ports: map[string]int{"http": 31000}}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskStarting})
 	f.reportShop(r)
 	return id
 }
@@ -76,12 +76,12 @@ func TestHealthyInstanceHasNoBanner(t *testing.T) {
 // Whatever ends a service's tasks is the cause of its crash loop, even if no process has failed.
 func TestBannerLeadsWithEndOfPreviousTask(t *testing.T) {
 	earlierFailure := &health.Summary{Failures: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"}}
-	for want, report := range map[string]core.Reported{
-		"Artifact https://xxxxx@repo/a.tgz failed: 404": {Status: core.TaskFailed, Message: "Artifact https://u:pw@repo/a.tgz failed: 404", Reason: "REASON_CONTAINER_LAUNCH_FAILED"},
-		"Image shop:9 not found":                        {Status: core.TaskFailed, Message: "Image shop:9 not found"},
-		"container launch failed":                       {Status: core.TaskFailed, Reason: "REASON_CONTAINER_LAUNCH_FAILED"},
-		"Disk limit exceeded":                           {Status: core.TaskFailed, Message: "Disk limit exceeded", Health: earlierFailure},
-		"the previous task finished: All done":          {Status: core.TaskFinished, Message: "All done"},
+	for want, report := range map[string]fsm.Reported{
+		"Artifact https://xxxxx@repo/a.tgz failed: 404": {Status: fsm.TaskFailed, Message: "Artifact https://u:pw@repo/a.tgz failed: 404", Reason: "REASON_CONTAINER_LAUNCH_FAILED"},
+		"Image shop:9 not found":                        {Status: fsm.TaskFailed, Message: "Image shop:9 not found"},
+		"container launch failed":                       {Status: fsm.TaskFailed, Reason: "REASON_CONTAINER_LAUNCH_FAILED"},
+		"Disk limit exceeded":                           {Status: fsm.TaskFailed, Message: "Disk limit exceeded", Health: earlierFailure},
+		"the previous task finished: All done":          {Status: fsm.TaskFinished, Message: "All done"},
 	} {
 		t.Run(want, func(t *testing.T) {
 			f := newShopFixture(t, service.Loop{})
@@ -106,10 +106,10 @@ func TestBannerLeadsWithEndOfPreviousTask(t *testing.T) {
 func TestBannerOnFollower(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	for _, host := range []string{"a1", "a2"} {
-		f.failLaunch(host, core.Reported{Status: core.TaskFailed, Message: "Image shop:9 not found"})
+		f.failLaunch(host, fsm.Reported{Status: fsm.TaskFailed, Message: "Image shop:9 not found"})
 	}
 	p := &instancePage{}
-	f.Store.View(func(s *core.State) { p.readState(s, s.Jobs[shopKey], 0) })
+	f.Store.View(func(s *fsm.State) { p.readState(s, s.Jobs[shopKey], 0) })
 	want := []string{"Image shop:9 not found", "crash loop: 2 consecutive early failures"}
 	if got := p.explain(v1.Why{}, taskview.Overview{}, false).sentences; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -118,7 +118,7 @@ func TestBannerOnFollower(t *testing.T) {
 
 func TestBannerOfEarlierTask(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
-	id := f.failLaunch("a1", core.Reported{Status: core.TaskFailed, Message: `web exited with status 1; last line of stderr: "no route"`})
+	id := f.failLaunch("a1", fsm.Reported{Status: fsm.TaskFailed, Message: `web exited with status 1; last line of stderr: "no route"`})
 	f.start(shopKey, 0, "a2")
 	f.do("read", shopPage, nil).expectBanner("the previous task failed on a1 at", `stderr: "no route"`).expectCount("no route", 1)
 	f.do("read", shopPage+"?task="+id, nil).expectBanner("web exited with status 1", `stderr: "no route"`).
@@ -126,13 +126,13 @@ func TestBannerOfEarlierTask(t *testing.T) {
 }
 
 func TestBannerOfPendingInstance(t *testing.T) {
-	f := newShopFixture(t, service.Loop{Vetoes: func(context.Context, *core.Task) (place.Vetoes, error) {
+	f := newShopFixture(t, service.Loop{Vetoes: func(context.Context, *fsm.Task) (place.Vetoes, error) {
 		return place.Vetoes{Agents: 2, Reasons: []place.Veto{{Agents: 2, Reason: "not enough memory"}}}, nil
 	}})
 	f.do("read", shopPage, nil).expectBanner("no agent fits", "2 agents: not enough memory").expect(200, "not placed", "Revision")
 	f.start(shopKey, 0, "a1")
-	f.propose(core.Event{Restarted: &core.Restarted{Job: shopKey, Instances: []int{0}, Reason: "it leaks"}})
-	f.reportShop(core.Reported{Status: core.TaskKilled})
+	f.propose(fsm.Event{Restarted: &fsm.Restarted{Job: shopKey, Instances: []int{0}, Reason: "it leaks"}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskKilled})
 	f.do("read", shopPage, nil).expectBanner("no agent fits", "2 agents: not enough memory", "the previous task was killed: restarted").expectCount("it leaks", 1)
 }
 
@@ -141,9 +141,9 @@ func TestBannerDuringOverlap(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
 	old := f.taskID(shopKey, 0)
-	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob(shopKey, "service: true, update_config: {overlap: true}", "new")}})
+	f.propose(fsm.Event{Updated: &fsm.Updated{Job: f.newJob(shopKey, "service: true, update_config: {overlap: true}", "new")}})
 	f.do("read", shopPage, nil).expectBanner("waiting for an agent").expect(200, ">a1<", ">1<", "(newest task: 2)", old, ">RUNNING<")
-	f.propose(core.Event{Reported: &core.Reported{Task: old, Status: core.TaskRunning, Health: &health.Summary{Reason: "web is not running"}}})
+	f.propose(fsm.Event{Reported: &fsm.Reported{Task: old, Status: fsm.TaskRunning, Health: &health.Summary{Reason: "web is not running"}}})
 	f.do("read", shopPage, nil).expectBanner("waiting for an agent", "the old task is not ready: web is not running")
 }
 
@@ -152,20 +152,20 @@ func TestBannerFollowsHang(t *testing.T) {
 	const timeout = "timed out"
 	stopReason := "check web/up is unhealthy: 3 consecutive failures; last probe: " + timeout
 	oldCrash := health.Failure{Process: "web", Exit: "exited with status 3"}
-	stopping := core.Reported{Status: core.TaskRunning, Ready: new(false), Message: "Check web/up is failing: " + timeout,
+	stopping := fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Message: "Check web/up is failing: " + timeout,
 		Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseLastFailure, Restarts: 1, LastFailure: oldCrash}}
-	restarted := func(reason string) core.Reported {
-		return core.Reported{Status: core.TaskRunning, Health: &health.Summary{Reason: reason, Cause: health.CauseCheck, Restarts: 2,
+	restarted := func(reason string) fsm.Reported {
+		return fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: reason, Cause: health.CauseCheck, Restarts: 2,
 			LastFailure: health.Failure{Process: "web", Exit: "exited with status 0: " + stopReason}}}
 	}
-	unready := core.Reported{Status: core.TaskRunning, Ready: new(false), Health: &health.Summary{Reason: "check web/db is failing: 503", Cause: health.CauseCheck}}
+	unready := fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Health: &health.Summary{Reason: "check web/db is failing: 503", Cause: health.CauseCheck}}
 	unhealthy := taskview.Overview{Checks: []taskview.CheckOverview{
-		{Name: "web/db", Verdict: "unhealthy", Outcome: "fail", Result: "fail in 1ms: 503", Broken: true},
-		{Name: "web/up", Verdict: "unhealthy", Outcome: "fail", Result: "fail in 1s: headers: " + timeout + " (3 consecutive failures)", Broken: true},
+		{Name: "web/db", Verdict: "unhealthy", Outcome: "fail", Brief: "fail in 1ms", Reason: "503", Broken: true},
+		{Name: "web/up", Verdict: "unhealthy", Outcome: "fail", Brief: "fail in 1s (3 consecutive failures)", Reason: "headers: " + timeout, Broken: true},
 	}}
 	for _, c := range []struct {
 		name     string
-		reports  []core.Reported
+		reports  []fsm.Reported
 		overview taskview.Overview
 		deploy   []string
 		read     []string // if it differs
@@ -174,18 +174,18 @@ func TestBannerFollowsHang(t *testing.T) {
 	}{
 		{
 			name:     "first failed probe",
-			overview: taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "fail", Result: "fail in 1s: " + timeout}}},
+			overview: taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "fail", Brief: "fail in 1s", Reason: timeout}}},
 			deploy:   []string{"check web/up failed its last probe: " + timeout},
 			read:     []string{"check web/up failed its last probe"},
 		},
 		{
 			name:    "stopping without an observer",
-			reports: []core.Reported{stopping},
+			reports: []fsm.Reported{stopping},
 			deploy:  []string{"check web/up is failing: " + timeout, "web is being stopped", "last failure: web exited with status 3"},
 		},
 		{
 			name:     "stopping after another check has failed",
-			reports:  []core.Reported{unready, stopping},
+			reports:  []fsm.Reported{unready, stopping},
 			overview: unhealthy,
 			deploy:   []string{"check web/up is failing: headers: " + timeout, "web is being stopped", "last failure"},
 			read:     []string{"check web/up is failing", "web is being stopped", "last failure"},
@@ -193,15 +193,15 @@ func TestBannerFollowsHang(t *testing.T) {
 		},
 		{
 			name:    "restarted without an observer",
-			reports: []core.Reported{stopping, restarted("check web/up has not passed yet")},
+			reports: []fsm.Reported{stopping, restarted("check web/up has not passed yet")},
 			deploy:  []string{stopReason, "since the restart, check web/up has not passed yet"},
 		},
 		{
 			name:    "restarted",
-			reports: []core.Reported{stopping, restarted("check web/up is failing: connection refused")},
+			reports: []fsm.Reported{stopping, restarted("check web/up is failing: connection refused")},
 			overview: taskview.Overview{
-				Processes: []taskview.ProcessOverview{{Name: "web", State: "RUNNING", Restarts: 2, LastExit: "exit status 0", ExitReason: stopReason}},
-				Checks:    []taskview.CheckOverview{{Name: "web/up", Verdict: "starting", Outcome: "fail", Result: "fail in 1ms: connection refused"}},
+				Processes: []taskview.ProcessOverview{{Name: "web", State: "RUNNING", Restarts: 2, LastExit: "exit status 0", ExitReason: stopReason, StoppedBy: health.StoppedByCheck}},
+				Checks:    []taskview.CheckOverview{{Name: "web/up", Verdict: "starting", Outcome: "fail", Brief: "fail in 1ms", Reason: "connection refused"}},
 			},
 			deploy: []string{stopReason, "since the restart, check web/up is failing: connection refused"},
 			tables: []string{"stopped by a failing check", "starting after a restart"},
@@ -226,20 +226,38 @@ func TestBannerFollowsHang(t *testing.T) {
 	}
 }
 
-// The note is that of an observer of 0.12.
 func TestBannerSaysWhyProcessIsStopped(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
-	f.observe(taskview.Overview{Processes: []taskview.ProcessOverview{{Name: "web", State: "RUNNING", Note: "healthy, stopping with TERM: max_runtime exceeded"}}})
-	f.reportShop(core.Reported{Status: core.TaskRunning, Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseOther}})
+	f.observe(taskview.Overview{Processes: []taskview.ProcessOverview{
+		{Name: "web", State: "RUNNING", Note: "healthy, stopping with TERM: max_runtime exceeded", StopReason: "max_runtime exceeded"},
+	}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseOther}})
 	f.do("read", shopPage, nil).expectBanner("web is being stopped: max_runtime exceeded").expectCount("max_runtime", 1)
+}
+
+// An observer of 0.15 sends only sentences.
+func TestTablesShowSentencesOfOldObserver(t *testing.T) {
+	const (
+		note   = "unhealthy, stopping with TERM: health check failed"
+		exit   = "not ready within 1m"
+		result = "fail in 1s: no route (3 consecutive failures)"
+	)
+	f := newShopFixture(t, service.Loop{})
+	f.start(shopKey, 0, "a1")
+	f.observe(taskview.Overview{
+		Processes: []taskview.ProcessOverview{{Name: "web", State: "RUNNING", Note: note, LastExit: "exit status 0", ExitReason: exit}},
+		Checks:    []taskview.CheckOverview{{Name: "web/up", Verdict: "unhealthy", Outcome: "fail", Result: result, Broken: true}},
+	})
+	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseOther}})
+	f.do("deploy", shopPage, nil).expectBanner("check web/up is failing", "web is being stopped").expect(200, note, exit, result)
 }
 
 func TestBannerNamesCheckBehindReadyTimeout(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
-	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/db", Verdict: "unhealthy", Outcome: "fail", Result: "fail in 1ms: no route"}}})
-	f.reportShop(core.Reported{Status: core.TaskRunning, Health: &health.Summary{
+	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/db", Verdict: "unhealthy", Outcome: "fail", Brief: "fail in 1ms", Reason: "no route"}}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{
 		Reason: "web is in a crash loop", Cause: health.CauseLastFailure, CrashLoop: "web", Restarts: 5,
 		LastFailure: health.Failure{Process: "web", Exit: "was killed by SIGTERM: not healthy within 10m"},
 	}})
@@ -251,22 +269,22 @@ func TestBannerNamesCheckBehindReadyTimeout(t *testing.T) {
 func TestBannerLeadsWithCurrentFailure(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
-	f.reportShop(core.Reported{Status: core.TaskRunning, Ready: new(false), Health: &health.Summary{
+	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Health: &health.Summary{
 		Reason: "check web/db is failing: status 503", Cause: health.CauseCheck, Restarts: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"},
 	}})
-	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "fail", Result: "fail in 1ms: status 5"}}})
+	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "fail", Brief: "fail in 1ms", Reason: "status 5"}}})
 	f.do("deploy", shopPage, nil).expectBanner("check web/db is failing: status 503", "last failure: web exited with status 3").expect(200, "fail in 1ms: status 5<")
 }
 
 func TestTimelineHasOneStatePerColor(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
-	f.reportShop(core.Reported{Status: core.TaskRunning, Health: &health.Summary{Reason: "web is not running"}})
-	f.reportShop(core.Reported{Status: core.TaskLost})
+	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: "web is not running"}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskLost})
 	f.start(shopKey, 0, "a2")
-	f.propose(core.Event{Restarted: &core.Restarted{Job: shopKey, Instances: []int{0}}})
-	f.reportShop(core.Reported{Status: core.TaskKilled})
-	f.failLaunch("a3", core.Reported{Status: core.TaskFailed})
+	f.propose(fsm.Event{Restarted: &fsm.Restarted{Job: shopKey, Instances: []int{0}}})
+	f.reportShop(fsm.Reported{Status: fsm.TaskKilled})
+	f.failLaunch("a3", fsm.Reported{Status: fsm.TaskFailed})
 	page := f.do("read", shopPage, nil).expect(200, "<title>failed ", "<title>killing ", "<title>lost ")
 	legend := regexp.MustCompile(`class="legend">(.*?)</div>`).FindStringSubmatch(page.text)[1]
 	if got, want := htmlTag.ReplaceAllString(legend, ""), "WAITING STARTING RUNNING NOT READY FAILED "; got != want {

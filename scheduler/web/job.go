@@ -8,9 +8,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
@@ -46,10 +47,10 @@ type schedule struct {
 
 // withJob calls inspect with the job named in the request path and returns the job. If the job
 // does not exist, it writes an error page and returns nil.
-func (req *pageRequest) withJob(inspect func(*core.State, *core.Job)) (j *core.Job) {
+func (req *pageRequest) withJob(inspect func(*fsm.State, *fsm.Job)) (j *fsm.Job) {
 	key := req.jobPath()
-	req.reader.View(func(s *core.State) {
-		j = s.Jobs[core.Key(key)]
+	req.reader.View(func(s *fsm.State) {
+		j = s.Jobs[fsm.Key(key)]
 		if j != nil {
 			inspect(s, j)
 		}
@@ -62,9 +63,9 @@ func (req *pageRequest) withJob(inspect func(*core.State, *core.Job)) (j *core.J
 
 func (req *pageRequest) serveJob() {
 	p := &jobPage{Search: req.r.FormValue("search")}
-	var tasks, listed []*core.Task
+	var tasks, listed []*fsm.Task
 	var revisions v1.Revisions
-	j := req.withJob(func(s *core.State, j *core.Job) {
+	j := req.withJob(func(s *fsm.State, j *fsm.Job) {
 		revisions = service.RevisionsOf(s, j)
 		p.jobRow, tasks = newJobRow(s, j, 500), s.TasksOf(j.Key)
 		listed = p.readInstances(s, j)
@@ -80,7 +81,7 @@ func (req *pageRequest) serveJob() {
 	p.Buttons = req.buttons(target{job: j}, "run", "pause-schedule", "resume-schedule", "scale", "restart", "kill")
 	p.Why = req.explainJob(j.Key, tasks)
 	p.Definition = req.describeJob(j.Configs[j.Revision].Job)
-	if u := service.LastUpdate(j); u != nil && u.Status != core.RolledForward {
+	if u := service.LastUpdate(j); u != nil && u.Status != fsm.RolledForward {
 		p.Update = req.newUpdateView(j, u)
 	}
 	revisions, _ = service.Redact(req.visitor.Principal, j.Key, revisions)
@@ -93,18 +94,18 @@ func (req *pageRequest) serveJob() {
 }
 
 // readInstances fills in the table of instances, and returns the task of each row.
-func (p *jobPage) readInstances(s *core.State, j *core.Job) []*core.Task {
-	var first []*core.Task
-	words, canaries := parseSearch(p.Search), s.Canaries(j)
-	tag := func(t *core.Task) string {
+func (p *jobPage) readInstances(s *fsm.State, j *fsm.Job) []*fsm.Task {
+	var first []*fsm.Task
+	words, canaries := parseSearch(p.Search), query.Canaries(s, j)
+	tag := func(t *fsm.Task) string {
 		if canaries[t.Instance] == t {
 			return "canary"
 		}
 		return ""
 	}
 	for i := range j.Size {
-		slot := core.Slot{Job: j.Key, Instance: i}
-		for _, t := range []*core.Task{s.Older(slot), s.Tasks[s.Instances[slot].Task]} {
+		slot := fsm.Slot{Job: j.Key, Instance: i}
+		for _, t := range []*fsm.Task{s.Older(slot), s.Tasks[s.Instances[slot].Task]} {
 			if t != nil && words.matches(strconv.Itoa(i), string(t.Status), string(service.TaskState(t)), t.Host, tag(t)) {
 				p.More++
 				first = insertBounded(first, t, worstTaskFirst)
@@ -112,13 +113,13 @@ func (p *jobPage) readInstances(s *core.State, j *core.Job) []*core.Task {
 		}
 	}
 	p.More -= len(first)
-	p.Instances = tasksTable("INSTANCE", first, func(t *core.Task) web.Cell {
+	p.Instances = tasksTable("INSTANCE", first, func(t *fsm.Task) web.Cell {
 		return web.Cell{Text: instanceName(t), To: instancePath(t.Job, t.Instance), Tag: tag(t), Broken: service.SeverityOf(service.TaskState(t)) == service.SeverityFailing}
 	})
 	return first
 }
 
-func worstTaskFirst(a, b *core.Task) int {
+func worstTaskFirst(a, b *fsm.Task) int {
 	severityA := service.SeverityOf(service.TaskState(a))
 	severityB := service.SeverityOf(service.TaskState(b))
 	return cmp.Or(
@@ -129,13 +130,13 @@ func worstTaskFirst(a, b *core.Task) int {
 	)
 }
 
-func instanceName(t *core.Task) string {
+func instanceName(t *fsm.Task) string {
 	_, _, name := t.Job.Parts()
 	return name + "/" + strconv.Itoa(t.Instance)
 }
 
 // tasksTable returns a table with a row for each task. The caller supplies the first column.
-func tasksTable(head string, tasks []*core.Task, first func(*core.Task) web.Cell) web.Table {
+func tasksTable(head string, tasks []*fsm.Task, first func(*fsm.Task) web.Cell) web.Table {
 	table := web.Table{Head: []string{head, "STATE", "SINCE", "HOST", "REVISION", "PORTS", "RESTARTS", ""}}
 	for _, t := range tasks {
 		row := web.Cells("", string(service.TaskState(t)), formatTime(t.Since())+formatAge(t.Since()), sanitize(t.Host), strconv.Itoa(t.Revision), "", "", statusMessage(t))
@@ -155,22 +156,22 @@ func tasksTable(head string, tasks []*core.Task, first func(*core.Task) web.Cell
 }
 
 // statusMessage explains a task's status.
-func statusMessage(t *core.Task) string {
+func statusMessage(t *fsm.Task) string {
 	if t.WaitsForRestart() {
-		return sanitize("check " + t.Health.Restart.Request().Check + " fails; waiting to restart since " + formatTime(t.Healing.Wait.Since))
+		return sanitize("check " + t.Health.Restart.Request().Check + " fails; waiting to restart since " + formatTime(t.Restart.Wait.Since))
 	}
 	step := service.ExplainingStep(t)
 	return sanitize(cmp.Or(jobs.Message(step.Message), enumWords(step.Reason)))
 }
 
 // failuresTable lists the most recently failed tasks. Their instances may be running again.
-func failuresTable(tasks []*core.Task) web.Table {
-	failed := slices.DeleteFunc(slices.Clone(tasks), func(t *core.Task) bool { return t.Status != core.TaskFailed && t.Status != core.TaskLost })
-	slices.SortFunc(failed, func(a, b *core.Task) int { return b.Since().Compare(a.Since()) })
-	return tasksTable("LOG", failed[:min(len(failed), 5)], func(t *core.Task) web.Cell { return web.Cell{Text: instanceName(t), To: taskURL(t)} })
+func failuresTable(tasks []*fsm.Task) web.Table {
+	failed := slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return t.Status != fsm.TaskFailed && t.Status != fsm.TaskLost })
+	slices.SortFunc(failed, func(a, b *fsm.Task) int { return b.Since().Compare(a.Since()) })
+	return tasksTable("LOG", failed[:min(len(failed), 5)], func(t *fsm.Task) web.Cell { return web.Cell{Text: instanceName(t), To: taskURL(t)} })
 }
 
-func jobFacts(j *core.Job, tasks []*core.Task) [][]string {
+func jobFacts(j *fsm.Job, tasks []*fsm.Task) [][]string {
 	config := j.Configs[j.Revision]
 	facts := [][]string{
 		{"Revision", fmt.Sprint(j.Revision, ", created ", formatTime(config.At), byUser(config.By))},
@@ -197,7 +198,7 @@ func byUser(name string) string {
 	return " by " + sanitize(name)
 }
 
-func (req *pageRequest) loadSchedule(key core.Key) *schedule {
+func (req *pageRequest) loadSchedule(key fsm.Key) *schedule {
 	c, err := req.svc.Cron(req.visitor.Principal, key, 3)
 	if err != nil {
 		return &schedule{Title: err.Error()}
@@ -215,7 +216,7 @@ func (req *pageRequest) loadSchedule(key core.Key) *schedule {
 		if !r.Began.IsZero() && !r.Ended.IsZero() {
 			took = format.Duration(r.Ended.Sub(r.Began))
 		}
-		state := cronRunState(r.Status, core.RunResult(r.Tasks))
+		state := cronRunState(r.Status, fsm.RunResult(r.Tasks))
 		note := sanitize(jobs.Message(r.Why))
 		rows = append(rows, []string{formatTime(r.Due), state, formatTime(r.Began), took, jobs.FormatCounts(r.Tasks), note})
 	}
@@ -224,7 +225,7 @@ func (req *pageRequest) loadSchedule(key core.Key) *schedule {
 }
 
 // resourcesOf returns the resources that each instance requests.
-func resourcesOf(c *core.Config) *task.Resources {
+func resourcesOf(c *fsm.Config) *task.Resources {
 	return cmp.Or(c.Job.Task.Resources, &task.Resources{})
 }
 

@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-func newJobRow(s *core.State, j *core.Job, maxSquares int) jobRow {
-	states, canaries := service.InstanceStates(s, j), s.Canaries(j)
+func newJobRow(s *fsm.State, j *fsm.Job, maxSquares int) jobRow {
+	states, canaries := service.InstanceStates(s, j), query.Canaries(s, j)
 	state, level := service.JobState(s, j, states)
 	row := jobRow{
 		Link: jobLink(j.Key), Kind: "batch", State: state, UpdateState: service.UpdateBadge(j), Broken: level == service.SeverityFailing,
@@ -31,7 +32,7 @@ func newJobRow(s *core.State, j *core.Job, maxSquares int) jobRow {
 	return row
 }
 
-func formatInstanceCounts(s *core.State, j *core.Job) string {
+func formatInstanceCounts(s *fsm.State, j *fsm.Job) string {
 	summary := v1.Job{Tasks: map[string]int{}, OlderRunning: len(service.PendingReplacements(s, j))}
 	for status, n := range s.Counts(j.Key) {
 		summary.Tasks[string(status)] = n

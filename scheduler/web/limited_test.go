@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -15,7 +15,7 @@ func TestEveryPageWithLimitedTokens(t *testing.T) {
 	f := newFixture(t, service.Loop{}, "deploy:www", "deploy:api")
 	f.update("secret2")
 	var taskID string
-	before := f.Store.View(func(s *core.State) { taskID = s.Instances[core.Slot{Job: "www/prod/web"}].Task })
+	before := f.Store.View(func(s *fsm.State) { taskID = s.Instances[fsm.Slot{Job: "www/prod/web"}].Task })
 
 	type expectation struct {
 		status int
@@ -58,7 +58,7 @@ func TestEveryPageWithLimitedTokens(t *testing.T) {
 		f.do("deploy:www", path, form).expect(w.own.status, w.own.text).expectAbsent(w.own.absent...)
 		f.do("deploy:api", path, form).expect(w.other.status, w.other.text).expectAbsent(w.other.absent...).expectAbsent("secret1", "secret2")
 	}
-	if after := f.Store.View(func(*core.State) {}); after != before {
+	if after := f.Store.View(func(*fsm.State) {}); after != before {
 		t.Errorf("the requests caused %d events, want none", after-before)
 	}
 

@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -25,7 +25,7 @@ const (
 
 // logsPage is the merged logs of a job's instances.
 type logsPage struct {
-	Key core.Key
+	Key fsm.Key
 	taskdir.Filter
 	Processes []string
 	Shown     int // number of instances, if the job has more
@@ -38,7 +38,7 @@ type logsPage struct {
 }
 
 func (req *pageRequest) serveLogs() {
-	j := req.withJob(func(*core.State, *core.Job) {})
+	j := req.withJob(func(*fsm.State, *fsm.Job) {})
 	if j == nil {
 		return
 	}

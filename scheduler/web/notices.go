@@ -3,7 +3,7 @@ package web
 import (
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -20,7 +20,7 @@ func (req *pageRequest) readAgentNotices() (notices agentNotices) {
 	for host := range req.lostHosts() {
 		suspects[host] = true
 	}
-	req.reader.View(func(s *core.State) {
+	req.reader.View(func(s *fsm.State) {
 		now := time.Now()
 		for host := range s.Drains {
 			suspects[host] = true
@@ -53,8 +53,8 @@ func (req *pageRequest) readAgentNotices() (notices agentNotices) {
 // than the page shows. It returns "" if the page is current.
 func (req *pageRequest) staleWarning() string {
 	stale := service.ClusterStale(req.staleness)
-	if key := core.Key(req.jobPath()); len(req.staleness.Unconfirmed[key]) > 0 {
-		req.reader.View(func(s *core.State) { stale = service.JobStale(s, key, req.staleness) })
+	if key := fsm.Key(req.jobPath()); len(req.staleness.Unconfirmed[key]) > 0 {
+		req.reader.View(func(s *fsm.State) { stale = service.JobStale(s, key, req.staleness) })
 	}
 	if stale == nil {
 		return ""

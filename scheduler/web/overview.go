@@ -1,11 +1,10 @@
 package web
 
 import (
+	"cmp"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/web"
@@ -54,24 +53,10 @@ func (p *instancePage) processTable(processes []taskview.ProcessOverview, showOu
 	return limitRows(table, broken)
 }
 
-// stopReasons maps the beginning of the stored reason of a run that its supervisor has stopped as failed to
-// a description that quotes no output.
-var stopReasons = []struct{ prefix, description string }{
-	{"check ", "stopped by a failing check"},
-	{"not ready within ", "stopped at ready_timeout"},
-	{"not healthy within ", "stopped at ready_timeout"},
-	{"exceeded max_runtime ", "stopped at max_runtime"},
-}
-
 // describeLastExit returns how the last run of a process has ended. If it was stopped for a failure, its exit
 // status is only a consequence, and may even be 0.
 func describeLastExit(process taskview.ProcessOverview) string {
-	for _, stop := range stopReasons {
-		if strings.HasPrefix(process.ExitReason, stop.prefix) {
-			return stop.description
-		}
-	}
-	return sanitize(process.LastExit)
+	return cmp.Or(process.StoppedBy.Describe(), sanitize(process.LastExit))
 }
 
 func (p *instancePage) checkTable(o taskview.Overview, showOutput bool) limitedTable {
@@ -85,7 +70,7 @@ func (p *instancePage) checkTable(o taskview.Overview, showOutput bool) limitedT
 		}
 		result := web.Cell{Text: sanitize(check.Outcome)}
 		if showOutput {
-			result = p.Banner.noteCell(parseResult(check.Result).String())
+			result = p.Banner.noteCell(describeResult(check))
 		}
 		name := sanitize(check.Name)
 		table.Rows = append(table.Rows, append(web.Cells(name, verdict, sanitize(check.For)), result))
@@ -94,21 +79,13 @@ func (p *instancePage) checkTable(o taskview.Overview, showOutput bool) limitedT
 	return limitRows(table, broken)
 }
 
-// probeResult is taskview.CheckOverview.Result in two parts.
-type probeResult struct {
-	summary string // "fail in 1s (3 consecutive failures)"
-	reason  string // may be empty
+// describeResult describes the last probe of a check. The reason comes last, where a link can replace it.
+func describeResult(check taskview.CheckOverview) string {
+	if check.Reason == "" {
+		return check.Result
+	}
+	return check.Brief + ": " + check.Reason
 }
-
-var repeatCount = regexp.MustCompile(` \(\d+ consecutive [a-z ]+\)$`)
-
-func parseResult(result string) probeResult {
-	count := repeatCount.FindString(result)
-	outcome, reason, _ := strings.Cut(strings.TrimSuffix(result, count), ": ")
-	return probeResult{summary: outcome + count, reason: reason}
-}
-
-func (r probeResult) String() string { return strings.TrimSuffix(r.summary+": "+r.reason, ": ") }
 
 // limitRows moves the broken rows, which are keyed by their first cell, to the top, and keeps maxRows.
 func limitRows(t web.Table, broken map[string]bool) limitedTable {

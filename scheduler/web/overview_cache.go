@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -44,7 +44,7 @@ type cachedOverview struct {
 // fetch begins to read the overview of a task, and returns a function that waits briefly for it. If the
 // observer is slow, that function returns the previous overview. If the last request has failed, it
 // does not wait, so an absent observer delays a page only once. Without a result, the overview is empty.
-func (c *overviewCache) fetch(framework string, t *core.Task) (wait func() taskview.Overview) {
+func (c *overviewCache) fetch(framework string, t *fsm.Task) (wait func() taskview.Overview) {
 	if c.source == nil || t.Agent == "" {
 		return func() taskview.Overview { return taskview.Overview{} }
 	}
@@ -68,7 +68,7 @@ func (c *overviewCache) fetch(framework string, t *core.Task) (wait func() taskv
 
 // refresh returns a task's entry, and starts a request if that is due. done is nil if there is no
 // request worth waiting for.
-func (c *overviewCache) refresh(framework string, t *core.Task) (entry *cachedOverview, done <-chan struct{}) {
+func (c *overviewCache) refresh(framework string, t *fsm.Task) (entry *cachedOverview, done <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.tasks, func(_ string, e *cachedOverview) bool { return e.pending == nil && time.Since(e.at) > maxOverviewAge })

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -59,7 +59,7 @@ func TestOverviewOfSlowObserver(t *testing.T) {
 		expect := func(when string, processes int, delay time.Duration, totalRequests int32) {
 			t.Helper()
 			start := time.Now()
-			got := cache.fetch("f", &core.Task{ID: "t", Agent: "a"})()
+			got := cache.fetch("f", &fsm.Task{ID: "t", Agent: "a"})()
 			synctest.Wait()
 			if len(got.Processes) != processes || time.Since(start) != delay || requests.Load() != totalRequests {
 				t.Errorf("%s: got %d processes after %v and %d requests, want %d, %v and %d",
@@ -75,7 +75,7 @@ func TestOverviewOfSlowObserver(t *testing.T) {
 		expect("after a timeout", 0, 0, 3)
 		hangs.Store(false)
 		time.Sleep(2 * overviewTimeout)
-		cache.fetch("f", &core.Task{ID: "t", Agent: "a"})
+		cache.fetch("f", &fsm.Task{ID: "t", Agent: "a"})
 		synctest.Wait()
 		expect("after its return", 1, 0, 4)
 	})

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -107,7 +107,7 @@ func TestManyJobs(t *testing.T) {
 	f := newFixture(t, service.Loop{})
 	f.create("zzz/prod/last", "instances: 150")
 	f.populate(120, 1, 130)
-	f.report("zzz/prod/last", 149, core.TaskFailed)
+	f.report("zzz/prod/last", 149, fsm.TaskFailed)
 	f.do("", "/", nil).expect(200, "Needs attention", `title="149: failed"`, "+126", "out of luck", "role0 / prod", "22 more jobs", "149 running, 0 pending, 1 failing")
 	f.do("", "/?role=role9", nil).expect(200, "role9 / prod").expectAbsent("role0 / prod", "more jobs")
 	f.do("", "/jobs/zzz/prod/last", nil).expect(200, `id="instances"`, ">last/149<", ">last/0<", "50 more")
@@ -124,13 +124,13 @@ func TestClusterPage(t *testing.T) {
 	}
 	f := newFixture(t, service.Loop{Free: func() []place.Free { return free }, Session: func() error { return errors.New("it is away") }})
 	f.populate(0, 1, 3)
-	f.report("www/prod/web", 2, core.TaskPartitioned)
+	f.report("www/prod/web", 2, fsm.TaskPartitioned)
 	f.Store.SetStalenessSource(func() store.Staleness { return store.Staleness{Reason: "not connected to the Mesos master"} })
 	f.do("", "/cluster", nil).expect(200, "not connected to the Mesos master", "2.02 of 10.99", "host2", "LOST", "host0", "1.01 of 4", `width="26"`, "unused", "IDLE")
 	f.do("", "/cluster?host=host1", nil).expect(200, "www/prod/web/1").expectAbsent("web/0", "at least")
 
 	// The last offer lacks what this task has freed, so its 2.99 CPUs are not the host's total.
-	f.report("www/prod/web", 1, core.TaskFinished)
+	f.report("www/prod/web", 1, fsm.TaskFinished)
 	f.do("", "/cluster?host=host1", nil).expect(200, "0 of at least 2.99")
 	f.do("", "/cluster", nil).expect(200, "1.01 of at least 9.98", "1.01 of 4")
 }
@@ -173,7 +173,7 @@ func TestRefreshRounds(t *testing.T) {
 		browsers.Go(func() { f.do("", "/", nil, "Accept", "*/*").expect(200, "3 running") })
 	}
 	browsers.Wait()
-	f.report("www/prod/web", 0, core.TaskFailed)
+	f.report("www/prod/web", 0, fsm.TaskFailed)
 	f.do("", "/", nil, "Accept", "*/*").expect(200, "3 running")
 	f.do("", "/", nil).expect(200, "2 running")
 }
@@ -192,8 +192,8 @@ func TestSearchForPending(t *testing.T) {
 	f := newFixture(t, service.Loop{})
 	f.create("zzz/prod/last", "instances: 2")
 	var id string
-	f.Store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: "zzz/prod/last"}].Task })
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "a", Host: "a"}})
-	f.report("zzz/prod/last", 0, core.TaskFailed)
+	f.Store.View(func(s *fsm.State) { id = s.Instances[fsm.Slot{Job: "zzz/prod/last"}].Task })
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "a", Host: "a"}})
+	f.report("zzz/prod/last", 0, fsm.TaskFailed)
 	f.do("", "/?search=pending", nil).expect(200, "zzz/prod/last", "FAILING", "www/prod/web")
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -32,13 +32,13 @@ func buildURL(path string, pairs ...string) string {
 	return (&url.URL{Path: path, RawQuery: query.Encode()}).String()
 }
 
-func jobPath(key core.Key) string   { return "/jobs/" + string(key) }
-func jobLink(key core.Key) web.Link { return web.Link{Text: string(key), To: jobPath(key)} }
-func instancePath(key core.Key, instance int) string {
+func jobPath(key fsm.Key) string   { return "/jobs/" + string(key) }
+func jobLink(key fsm.Key) web.Link { return web.Link{Text: string(key), To: jobPath(key)} }
+func instancePath(key fsm.Key, instance int) string {
 	return jobPath(key) + "/" + strconv.Itoa(instance)
 }
-func taskURL(t *core.Task) string { return buildURL(instancePath(t.Job, t.Instance), "task", t.ID) }
-func hostURL(host string) string  { return buildURL("/cluster", "host", host) }
+func taskURL(t *fsm.Task) string { return buildURL(instancePath(t.Job, t.Instance), "task", t.ID) }
+func hostURL(host string) string { return buildURL("/cluster", "host", host) }
 
 // formatTime formats a time for a table.
 func formatTime(t time.Time) string {
@@ -77,7 +77,7 @@ func sanitize(s string) string {
 func storedMessage(stored string) string { return jobs.Message(wording.Reword(stored)) }
 
 // storedStepMessage is storedMessage for a step of an update.
-func storedStepMessage(s core.UpdateStep) string {
+func storedStepMessage(s fsm.UpdateStep) string {
 	return jobs.StepMessage(s.By, wording.Reword(s.Message))
 }
 

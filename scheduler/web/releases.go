@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -17,7 +17,7 @@ const maxReleases = 10
 
 // releasesTable lists the recent revisions of a job with their outcomes, newest first, and the current one.
 // shown is the update that has its own panel on the page, or nil.
-func releasesTable(j *core.Job, list v1.Revisions, shown *updateView) web.Table {
+func releasesTable(j *fsm.Job, list v1.Revisions, shown *updateView) web.Table {
 	table := web.Table{Head: []string{"REVISION", "RESULT", "TIME", "BY", ""}}
 	for i, r := range list.Revisions {
 		if i >= maxReleases && !r.Current {
@@ -31,7 +31,7 @@ func releasesTable(j *core.Job, list v1.Revisions, shown *updateView) web.Table 
 		}
 		u := j.UpdateTo(r.Revision)
 		hasPanel := shown != nil && shown.Update == u
-		if u != nil && u.Status != core.RolledForward && len(u.Failures) > 0 && !hasPanel {
+		if u != nil && u.Status != fsm.RolledForward && len(u.Failures) > 0 && !hasPanel {
 			note = joinNotes(note, describeFailure(u.Failures[0]))
 		}
 		row := web.Cells(strconv.Itoa(r.Revision), revisionState(r), formatTime(r.At), sanitize(r.By), note)
@@ -46,5 +46,5 @@ func releasesTable(j *core.Job, list v1.Revisions, shown *updateView) web.Table 
 
 // revisionState returns the state that pages show for the result of a revision.
 func revisionState(r v1.Revision) string {
-	return cmp.Or(service.UpdateStates[core.UpdateStatus(r.Result)], r.Result)
+	return cmp.Or(service.UpdateStates[fsm.UpdateStatus(r.Result)], r.Result)
 }

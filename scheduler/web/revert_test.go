@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -11,12 +11,12 @@ func TestRevertButton(t *testing.T) {
 	f := newFixture(t, service.Loop{}, "read", "deploy")
 	f.populate(0, 1, 1)
 	const key = "www/prod/web"
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}})
-	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob(key, "service: true, instances: 3, update_config: {watch: 0}", "new")}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
+	f.propose(fsm.Event{Updated: &fsm.Updated{Job: f.newJob(key, "service: true, instances: 3, update_config: {watch: 0}", "new")}})
 	f.do("deploy", webJob+"/versions", nil).expect(200).expectAbsent("do=revert")
 	for i := range 3 {
-		f.report(key, i, core.TaskKilled)
-		f.report(key, i, core.TaskRunning)
+		f.report(key, i, fsm.TaskKilled)
+		f.report(key, i, fsm.TaskRunning)
 	}
 	f.do("read", webJob+"/versions", nil).expect(200, "UPDATED").expectAbsent("do=revert")
 	f.do("deploy", webJob+"/versions", nil).expect(200, "revision=1", "Revert to revision 1").expectAbsent("Revert to revision 2")

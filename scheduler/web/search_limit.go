@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/core"
 )
 
 const (
@@ -18,7 +18,7 @@ type hostAndRole struct{ host, role string }
 
 // limitSearches calls read, which sends a query about a task to its observer. A search occupies a
 // CPU there, so it first waits for the other searches of the task's role.
-func (req *pageRequest) limitSearches(t *core.Task, q remote.Query, read func(context.Context) error) error {
+func (req *pageRequest) limitSearches(t *fsm.Task, q remote.Query, read func(context.Context) error) error {
 	if q.Grep == "" {
 		return read(req.r.Context())
 	}

@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -11,9 +11,9 @@ import (
 func TestPagesHideCredentials(t *testing.T) {
 	f := newFixture(t, service.Loop{}, "read")
 	f.create("www/prod/shop", `service: true, sla_policy: {coordinator_url: "https://u:hunter2@sla.example/"}`)
-	report := &core.Reported{Status: core.TaskFailed, Message: "cannot connect to postgres://app:hunter2@db"}
-	f.Store.View(func(s *core.State) { report.Task = s.Instances[core.Slot{Job: "www/prod/shop"}].Task })
-	f.propose(core.Event{Assigned: &core.Assigned{Task: report.Task, Agent: "a", Host: "h"}}, core.Event{Reported: report})
+	report := &fsm.Reported{Status: fsm.TaskFailed, Message: "cannot connect to postgres://app:hunter2@db"}
+	f.Store.View(func(s *fsm.State) { report.Task = s.Instances[fsm.Slot{Job: "www/prod/shop"}].Task })
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: report.Task, Agent: "a", Host: "h"}}, fsm.Event{Reported: report})
 	f.do("read", "/jobs/www/prod/shop/versions", nil).expect(200, "xxxxx@sla.example").expectAbsent("hunter2")
 	f.do("read", "/jobs/www/prod/shop/0?task="+report.Task, nil).expect(200, "xxxxx@db").expectAbsent("hunter2")
 	f.do("read", "/jobs/www/prod/shop", nil).expect(200).expectAbsent("hunter2")
@@ -25,6 +25,6 @@ func TestPagesHideFileContents(t *testing.T) {
 	f := newFixture(t, service.Loop{}, "read")
 	j := f.newJob("www/prod/db", "service: true", "x")
 	j.Task.Files = []task.File{{Path: "db.conf", Content: "password hunter2"}}
-	f.propose(core.Event{Created: &core.Created{Job: j}})
+	f.propose(fsm.Event{Created: &fsm.Created{Job: j}})
 	f.do("read", "/jobs/www/prod/db/versions", nil).expect(200, "db.conf").expectAbsent("hunter2")
 }

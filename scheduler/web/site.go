@@ -14,10 +14,10 @@ import (
 
 	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/mtls"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/api"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -183,7 +183,8 @@ func (req *pageRequest) authorize() bool {
 
 func (req *pageRequest) challenge() {
 	req.w.Header().Set("WWW-Authenticate", `Basic realm="Dewar: the password is your token", charset="UTF-8"`)
-	req.renderError(http.StatusUnauthorized, "Sign in with any user name and your token as the password. “dewar open --cluster” signs you in automatically, also for a “dewar local” cluster.")
+	req.renderError(http.StatusUnauthorized, "Sign in with any user name and your token as the password. “dewar open --cluster” signs you in automatically, also for a “dewar local” cluster. "+
+		"If you have no token: "+req.svc.TokenRemedy())
 }
 
 // serveSignIn prompts for a token even if pages are readable without one, because a browser
@@ -238,7 +239,7 @@ func (req *pageRequest) renderError(code int, message string) {
 }
 
 // requireRole reports whether the visitor has a role for a job. If not, it writes an error page.
-func (req *pageRequest) requireRole(required service.Role, job core.Key) bool {
+func (req *pageRequest) requireRole(required service.Role, job fsm.Key) bool {
 	allowed := req.visitor.Can(required, job)
 	switch {
 	case allowed:

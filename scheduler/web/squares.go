@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -42,7 +42,7 @@ func (s squares) Links() template.HTML {
 
 // squaresOf returns up to limit instances in numeric order, preferring the most severe and
 // then canaries.
-func squaresOf(j *core.Job, statuses []core.Status, canaries map[int]*core.Task, limit int) squares {
+func squaresOf(j *fsm.Job, statuses []fsm.Status, canaries map[int]*fsm.Task, limit int) squares {
 	out := squares{Path: jobPath(j.Key)}
 	for level := service.SeverityFailing; level >= service.SeverityOK; level-- {
 		for i := 0; i < j.Size && len(out.Items) < limit; i++ {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -20,23 +20,23 @@ func severityClass(s service.Severity) string {
 }
 
 // cronRunState returns the state that pages show for a cron run, which has a result once it has ended.
-func cronRunState(status string, result core.Status) string {
+func cronRunState(status string, result fsm.Status) string {
 	if result != "" {
 		return string(result)
 	}
 	switch status {
-	case core.RunWaits:
+	case fsm.RunWaits:
 		return "QUEUED"
-	case core.RunBegins:
+	case fsm.RunBegins:
 		return "STARTED"
-	case core.RunEnded:
-		return string(core.TaskFinished)
+	case fsm.RunEnded:
+		return string(fsm.TaskFinished)
 	}
 	return strings.ToUpper(status)
 }
 
 // enumWords converts an enum value to words: REASON_AGENT_REMOVED becomes "agent removed".
 func enumWords(value string) string {
-	value = cmp.Or(service.UpdateStates[core.UpdateStatus(value)], strings.TrimPrefix(value, "REASON_"))
+	value = cmp.Or(service.UpdateStates[fsm.UpdateStatus(value)], strings.TrimPrefix(value, "REASON_"))
 	return strings.ToLower(strings.ReplaceAll(value, "_", " "))
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/observer/remote"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -37,10 +37,10 @@ func (f *fixture) open(role, path string) *http.Response {
 }
 
 // downloadPath places instance 0 of a job on h1, and returns the path of its endless log.
-func (f *fixture) downloadPath(key core.Key) string {
+func (f *fixture) downloadPath(key fsm.Key) string {
 	var id string
-	f.Store.View(func(s *core.State) { id = s.Instances[core.Slot{Job: key}].Task })
-	f.propose(core.Event{Assigned: &core.Assigned{Task: id, Agent: "h1", Host: "h1"}})
+	f.Store.View(func(s *fsm.State) { id = s.Instances[fsm.Slot{Job: key}].Task })
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: id, Agent: "h1", Host: "h1"}})
 	f.Logs = endlessLogs{}
 	return "/logs/" + id
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/dewarhq/dewar/executor/taskinfo"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -29,8 +29,8 @@ type supervisedTask struct {
 func newSupervisedTask(t *testing.T, fields string) *supervisedTask {
 	f := newFixture(t, service.Loop{}, "deploy")
 	job := f.parseJob("jobs: [{role: www, environment: prod, name: shop, cluster: c, task: {resources: {cpu: 1, ram: 1GB, disk: 1GB}, " + fields + "}}]")
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}}, core.Event{Created: &core.Created{Job: job}})
-	f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}}, fsm.Event{Created: &fsm.Created{Job: job}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
 	s := &supervisedTask{fixture: f, machine: machine.NewForLaunch(&task.Launch{Task: job.Task}), now: machine.Instant{Boot: 1, Wall: 1}}
 	s.apply(machine.Created{ID: "t", Name: "shop", Format: 1})
 	s.apply(machine.Attached{Pid: 1, BootID: "boot"})
@@ -61,9 +61,9 @@ func (s *supervisedTask) settle() {
 
 func (s *supervisedTask) sendStatus() {
 	update := status.Status(s.machine, s.machine.Health().At(s.now.Boot), &taskinfo.Request{})
-	report := core.Reported{Status: core.TaskRunning, Message: update.GetMessage(), Ready: update.Healthy}
+	report := fsm.Reported{Status: fsm.TaskRunning, Message: update.GetMessage(), Ready: update.Healthy}
 	if update.GetState() == mesos.TASK_FAILED {
-		report.Status = core.TaskFailed
+		report.Status = fsm.TaskFailed
 	}
 	for _, label := range update.GetLabels().GetLabels() {
 		if label.Key == health.Label {

@@ -2,13 +2,12 @@ package web
 
 import (
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -18,20 +17,10 @@ import (
 // is only a consequence: the process is being stopped, or its check has not passed since the restart.
 // This file finds the failure behind it.
 
-// stoppingSuffix ends the health.Summary.Reason of a process or task that is being stopped. The
-// sentence is stored, so it does not change.
-const stoppingSuffix = " is being stopped"
-
-// stopNote matches why a process is being stopped in taskview.ProcessOverview.Note.
-var stopNote = regexp.MustCompile(`(?:stopping with \w+|being killed): (.*)`)
-
-// readyTimeout matches a sentence about a process that has reached its ready_timeout, and captures its name.
-var readyTimeout = regexp.MustCompile(`(\S+) (?:was|is being stopped:) not (?:ready|healthy) within `)
-
 // taskExplainer explains the status of a task.
 type taskExplainer struct {
-	task       *core.Task
-	config     *core.Config
+	task       *fsm.Task
+	config     *fsm.Config
 	overview   taskview.Overview // may be empty
 	showOutput bool
 }
@@ -40,21 +29,21 @@ type taskExplainer struct {
 func (e taskExplainer) explain(status string) []string {
 	t := e.task
 	status = strings.TrimPrefix(status, notReadyPrefix)
-	isLive := t.Status == core.TaskRunning || t.Status == core.TaskStarting
+	isLive := t.Status == fsm.TaskRunning || t.Status == fsm.TaskStarting
 	switch {
 	case !t.Status.Active():
 		return splitConsequence(status, t)
-	case t.Status == core.TaskPartitioned:
+	case t.Status == fsm.TaskPartitioned:
 		return []string{"the agent is unreachable, so the task may or may not be running", status}
-	case t.CrashLooping() && t.Health.HasCause(health.CauseLastFailure):
+	case t.CrashLooping() && t.Health.Cause == health.CauseLastFailure:
 		return []string{ownFailure(t)} // the status would only repeat the task's state
 	case t.Ready():
 		return []string{e.describeFailedProbe(), status}
 	case t.WaitsForRestart() || !isLive || t.Health == nil:
 		return []string{status}
-	case strings.HasSuffix(t.Health.Reason, stoppingSuffix):
+	case t.Health.Why().Kind == health.TaskStopping, t.Health.Why().Kind == health.ProcessStopping:
 		return e.explainStop()
-	case t.CrashLooping(), t.Health.HasCause(health.CauseLastFailure):
+	case t.CrashLooping(), t.Health.Cause == health.CauseLastFailure:
 		return []string{ownFailure(t), status}
 	case e.awaitsCheckAfterRestart():
 		return []string{ownFailure(t), "since the restart, " + t.Health.Reason}
@@ -65,13 +54,13 @@ func (e taskExplainer) explain(status string) []string {
 // explainStop explains why the task or one of its processes is being stopped.
 func (e taskExplainer) explainStop() []string {
 	reason := e.task.Health.Reason
-	process := strings.TrimSuffix(reason, stoppingSuffix)
+	process := e.task.Health.Why().Process
 	if check := e.describeFailingCheck(); check != "" {
 		return []string{check, reason}
 	}
 	for _, p := range e.overview.Processes {
-		if match := stopNote.FindStringSubmatch(p.Note); match != nil && p.Name == process {
-			return []string{reason + ": " + match[1]}
+		if p.Name == process && p.StopReason != "" {
+			return []string{reason + ": " + p.StopReason}
 		}
 		hasNoRetries := p.Name == e.task.Health.LastFailure.Process && p.State == string(machine.RunFailed)
 		if hasNoRetries && e.task.Health.Stopping {
@@ -84,19 +73,19 @@ func (e taskExplainer) explainStop() []string {
 // describeFailingCheck describes the unhealthy check that stops a process or the task, or returns "".
 // The observer has its latest result. The scheduler has only the first reason why the task was not ready.
 func (e taskExplainer) describeFailingCheck() string {
-	stored := strings.TrimPrefix(storedMessage(e.task.Events[len(e.task.Events)-1].Message), notReadyPrefix)
+	step := e.task.Events[len(e.task.Events)-1]
 	for process, c := range e.config.Job.Task.AllChecks() {
 		if c.Action == task.NoAction {
 			continue
 		}
 		name := path.Join(process, c.Name)
 		live := e.findCheck(name)
-		isStored := e.task.ChecksFail && strings.HasPrefix(stored, "check "+name+" ")
+		isStored := e.task.ChecksFail && step.FailingCheck() == name
 		switch {
 		case live.Broken && (e.showOutput || !isStored):
-			return e.withReason("check "+name+" "+health.CheckFailing, live)
+			return e.describeFailing(live)
 		case isStored && (live.Broken || live.Name == ""):
-			return stored
+			return strings.TrimPrefix(storedMessage(step.Message), notReadyPrefix)
 		}
 	}
 	return ""
@@ -119,26 +108,44 @@ func (e taskExplainer) addAwaitedCheck(b *banner) {
 	if len(b.sentences) == 0 {
 		return
 	}
-	match := readyTimeout.FindStringSubmatch(b.sentences[0])
-	if match == nil {
-		return
-	}
+	process := e.findReadyTimeout(b.sentences[0])
 	i := slices.IndexFunc(e.overview.Checks, func(c taskview.CheckOverview) bool {
-		return path.Dir(c.Name) == match[1] && c.Outcome == string(judge.Fail)
+		return path.Dir(c.Name) == process && c.Outcome == string(judge.Fail)
 	})
 	if i < 0 {
 		return
 	}
-	check := e.overview.Checks[i]
-	if subject := "check " + check.Name + " "; !b.has(subject) {
-		b.sentences = slices.Insert(b.sentences, 0, sanitize(e.withReason(subject+health.CheckFailing, check)))
+	if check := e.overview.Checks[i]; !b.has(" " + check.Name + " ") {
+		b.sentences = slices.Insert(b.sentences, 0, sanitize(e.describeFailing(check)))
 	}
+}
+
+// findReadyTimeout returns the process that has reached its ready_timeout, if cause has the text of that
+// event, and otherwise "".
+func (e taskExplainer) findReadyTimeout(cause string) (process string) {
+	for _, p := range e.overview.Processes {
+		if p.StoppingBy == health.StoppedByReadyTimeout && strings.Contains(cause, p.StopReason) {
+			return p.Name
+		}
+	}
+	if h := e.task.Health; h != nil {
+		if rule, reason := h.LastFailure.Stop(); rule == health.StoppedByReadyTimeout && strings.Contains(cause, reason) {
+			return h.LastFailure.Process
+		}
+	}
+	return ""
+}
+
+// describeFailing describes a check of the overview that is failing.
+func (e taskExplainer) describeFailing(c taskview.CheckOverview) string {
+	process, name := path.Split(c.Name)
+	return e.withReason(health.Problem{Kind: health.CheckUnhealthy, Process: process, Check: name}.Describe(""), c)
 }
 
 // withReason appends the reason of a check's last probe to a sentence, if the visitor may see it.
 func (e taskExplainer) withReason(sentence string, c taskview.CheckOverview) string {
-	if reason := parseResult(c.Result).reason; e.showOutput && reason != "" {
-		return sentence + ": " + reason
+	if e.showOutput && c.Reason != "" {
+		return sentence + ": " + c.Reason
 	}
 	return sentence
 }
@@ -146,12 +153,11 @@ func (e taskExplainer) withReason(sentence string, c taskview.CheckOverview) str
 // awaitsCheckAfterRestart reports whether the task is not ready because the process that failed last has
 // not passed a check since.
 func (e taskExplainer) awaitsCheckAfterRestart() bool {
-	h := e.task.Health
-	words := strings.Fields(h.BriefReason()) // check PROCESS/NAME ...
-	if !h.HasCause(health.CauseCheck) || len(words) < 2 || !strings.HasPrefix(words[1], h.LastFailure.Process+"/") {
+	problem := e.task.Health.Why()
+	if problem.Check == "" || problem.Process == "" || problem.Process != e.task.Health.LastFailure.Process {
 		return false
 	}
-	return strings.HasSuffix(h.Reason, " has not passed yet") || e.findCheck(words[1]).Verdict == taskview.Verdict(judge.Starting)
+	return problem.Kind == health.CheckPending || e.findCheck(problem.CheckName()).Verdict == taskview.Verdict(judge.Starting)
 }
 
 // findCheck returns a check of the overview, or the zero value.

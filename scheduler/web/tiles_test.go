@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 
@@ -23,17 +23,17 @@ func TestTilesCountInstanceThatIsDown(t *testing.T) {
 	}
 	const batchKey = "www/prod/shop-load"
 	f.create(batchKey, "service: false")
-	f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(batchKey, 0), Agent: "a1", Host: "a1"}}) // it is not meant to serve
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: f.taskID(batchKey, 0), Agent: "a1", Host: "a1"}}) // it is not meant to serve
 	f.create(shopKey, "service: true")
 	expect(1, 0)
-	f.propose(core.Event{Assigned: &core.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
+	f.propose(fsm.Event{Assigned: &fsm.Assigned{Task: f.taskID(shopKey, 0), Agent: "a1", Host: "a1"}})
 	expect(0, 1)
-	f.report(shopKey, 0, core.TaskStarting)
+	f.report(shopKey, 0, fsm.TaskStarting)
 	expect(0, 1)
-	f.report(shopKey, 0, core.TaskRunning)
+	f.report(shopKey, 0, fsm.TaskRunning)
 	expect(0, 0)
-	f.propose(core.Event{Updated: &core.Updated{Job: f.newJob(shopKey, "service: true", "new")}}) // it stops the task
+	f.propose(fsm.Event{Updated: &fsm.Updated{Job: f.newJob(shopKey, "service: true", "new")}}) // it stops the task
 	expect(0, 1)
-	f.propose(core.Event{Killed: &core.Killed{Job: shopKey}})
+	f.propose(fsm.Event{Killed: &fsm.Killed{Job: shopKey}})
 	expect(0, 0)
 }

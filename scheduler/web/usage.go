@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -50,8 +50,8 @@ type measurement struct {
 
 // get returns the measurements of those tasks of one job that have any, and starts new ones.
 // pending reports whether a first measurement is still in progress.
-func (c *usageCache) get(p service.Principal, tasks []*core.Task) (byID map[string]measurement, pending bool) {
-	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *core.Task) bool { return !service.IsMeasurable(t) })
+func (c *usageCache) get(p service.Principal, tasks []*fsm.Task) (byID map[string]measurement, pending bool) {
+	tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return !service.IsMeasurable(t) })
 	ctx, cancel := context.WithTimeout(c.ctx, maxUsageWait)
 	defer cancel()
 	for _, done := range c.refresh(p, tasks) {
@@ -74,14 +74,14 @@ func (c *usageCache) get(p service.Principal, tasks []*core.Task) (byID map[stri
 
 // refresh starts measuring the tasks that need it. For each task that has never been measured, it
 // returns a channel that is closed when it has.
-func (c *usageCache) refresh(p service.Principal, tasks []*core.Task) (first []chan struct{}) {
+func (c *usageCache) refresh(p service.Principal, tasks []*fsm.Task) (first []chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.unavailable {
 		return nil
 	}
 	maps.DeleteFunc(c.tasks, func(_ string, u *cachedUsage) bool { return u.pending == nil && time.Since(u.at) > maxUsageAge })
-	var stale []*core.Task
+	var stale []*fsm.Task
 	done := make(chan struct{})
 	for _, t := range tasks {
 		if c.tasks[t.ID] == nil {
@@ -103,7 +103,7 @@ func (c *usageCache) refresh(p service.Principal, tasks []*core.Task) (first []c
 }
 
 // measure measures tasks of one job, stores the results and closes done.
-func (c *usageCache) measure(p service.Principal, tasks []*core.Task, done chan<- struct{}) {
+func (c *usageCache) measure(p service.Principal, tasks []*fsm.Task, done chan<- struct{}) {
 	defer close(done)
 	q := service.UsageQuery{Job: string(tasks[0].Job)}
 	for _, t := range tasks {
@@ -139,7 +139,7 @@ func (c *usageCache) version(page string, now time.Time) string {
 }
 
 // measureTasks returns the measurements of tasks of one job by ID, and notes about the others.
-func (req *pageRequest) measureTasks(tasks []*core.Task) (byID map[string]measurement, notes []string) {
+func (req *pageRequest) measureTasks(tasks []*fsm.Task) (byID map[string]measurement, notes []string) {
 	byID, pending := req.usage.get(req.visitor.Principal, tasks)
 	if pending {
 		notes = append(notes, "measuring resource usage…")
@@ -162,7 +162,7 @@ func (req *pageRequest) measureTasks(tasks []*core.Task) (byID map[string]measur
 
 // addUsageColumns adds usage to a table that has a row for each task, and returns notes about
 // missing values.
-func (req *pageRequest) addUsageColumns(table *web.Table, tasks []*core.Task) (notes []string) {
+func (req *pageRequest) addUsageColumns(table *web.Table, tasks []*fsm.Task) (notes []string) {
 	byID, notes := req.measureTasks(tasks)
 	if len(byID) == 0 {
 		return notes
@@ -183,8 +183,8 @@ func (req *pageRequest) addUsageColumns(table *web.Table, tasks []*core.Task) (n
 }
 
 // usageFacts returns the usage of one task as facts, and notes about missing values.
-func (req *pageRequest) usageFacts(t *core.Task) (facts [][]string, notes []string) {
-	byID, notes := req.measureTasks([]*core.Task{t})
+func (req *pageRequest) usageFacts(t *fsm.Task) (facts [][]string, notes []string) {
+	byID, notes := req.measureTasks([]*fsm.Task{t})
 	m, ok := byID[t.ID]
 	if !ok {
 		return nil, notes

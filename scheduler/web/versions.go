@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
@@ -16,7 +16,7 @@ import (
 
 // updateView is a job update as pages show it.
 type updateView struct {
-	*core.Update
+	*fsm.Update
 	Progress string
 	Bar      []segment // empty once the update has finished
 	Buttons  []web.Link
@@ -54,7 +54,7 @@ type versionsPage struct {
 
 func (req *pageRequest) serveVersions() {
 	var list v1.Revisions
-	j := req.withJob(func(s *core.State, j *core.Job) { list = service.RevisionsOf(s, j) })
+	j := req.withJob(func(s *fsm.State, j *fsm.Job) { list = service.RevisionsOf(s, j) })
 	if j == nil {
 		return
 	}
@@ -97,22 +97,22 @@ func (req *pageRequest) jobYAML(j task.Job) string {
 }
 
 // diffRevisions compares two revisions. It returns nil unless both are retained.
-func (req *pageRequest) diffRevisions(j *core.Job, from, to int) []fieldDiff {
+func (req *pageRequest) diffRevisions(j *fsm.Job, from, to int) []fieldDiff {
 	if j.Configs[from] == nil || j.Configs[to] == nil {
 		return nil
 	}
-	return fieldDiffs(service.CompareConfigs(req.visitor.Principal, j.Configs[from].Job, j.Configs[to].Job))
+	return fieldDiffs(service.CompareConfigs(req.visitor.Principal, j.Configs[from].Job, j.Configs[to].Job, nil))
 }
 
 // diffRevert returns what reverting a job would change.
 func (req *pageRequest) diffRevert(t target) []fieldDiff {
 	var others []v1.RevisionUse
-	req.reader.View(func(s *core.State) {
+	req.reader.View(func(s *fsm.State) {
 		if s.Jobs[t.job.Key] == t.job {
 			others = service.OtherRevisions(s, t.job)
 		}
 	})
-	return fieldDiffs(service.CompareRevert(req.visitor.Principal, t.job, t.revision, others))
+	return fieldDiffs(service.CompareRevert(req.visitor.Principal, t.job, t.revision, others, false))
 }
 
 func fieldDiffs(c service.Comparison) (diffs []fieldDiff) {
@@ -143,7 +143,7 @@ func valueLines(d task.Difference) (lines []jobs.DiffLine) {
 	return lines
 }
 
-func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
+func (req *pageRequest) newUpdateView(j *fsm.Job, u *fsm.Update) *updateView {
 	out := &updateView{Update: u, Diff: req.diffRevisions(j, j.Revision, u.Revision)}
 	rows := [][]string{{"TIME", "STATE", "BY", ""}}
 	for _, s := range slices.Backward(u.Steps) {
@@ -156,7 +156,7 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 	if u != j.Update {
 		return out
 	}
-	out.Buttons = req.buttons(target{job: j}, "pause", "resume", "force-resume", "rollback", "abort")
+	out.Buttons = req.buttons(target{job: j}, slices.Concat([]string{"pause"}, req.resumeActions(j), []string{"rollback", "abort"})...)
 	out.Progress = service.FormatUpdateProgress(u)
 	x := 0.0
 	for i, n := range []int{countDone(u), u.Failed, u.InFlight} {
@@ -167,11 +167,28 @@ func (req *pageRequest) newUpdateView(j *core.Job, u *core.Update) *updateView {
 	return out
 }
 
+// resumeActions returns the ways to continue the update of a job that are worth offering.
+func (req *pageRequest) resumeActions(j *fsm.Job) []string {
+	var unhealthy []int
+	req.reader.View(func(s *fsm.State) {
+		if current := s.Jobs[j.Key]; current != nil {
+			unhealthy = s.UnhealthyCanaries(current)
+		}
+	})
+	switch {
+	case len(unhealthy) > 0: // a plain resume would be rejected
+		return []string{"force-resume"}
+	case len(j.Update.Failures) > 0:
+		return []string{"resume", "force-resume"}
+	}
+	return []string{"resume"}
+}
+
 // State returns the state that pages show for the update.
 func (v *updateView) State() string { return service.UpdateStates[v.Status] }
 
-func countDone(u *core.Update) int { return u.Next - u.InFlight - u.Failed }
+func countDone(u *fsm.Update) int { return u.Next - u.InFlight - u.Failed }
 
-func describeFailure(f core.Failure) string {
+func describeFailure(f fsm.Failure) string {
 	return fmt.Sprintf("instance %d: %s", f.Instance, sanitize(storedMessage(f.Message)))
 }

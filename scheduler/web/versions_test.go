@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -19,8 +19,8 @@ func TestRevisionsKeepValuesWhole(t *testing.T) {
 		j.Task.Files = []task.File{{Path: "a: b", Content: version}}
 		return j
 	}
-	f.propose(core.Event{Upgraded: &core.Upgraded{Format: core.Format}}, core.Event{Created: &core.Created{Job: revision("v1")}})
-	f.propose(core.Event{Updated: &core.Updated{Job: revision("v2")}})
+	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}}, fsm.Event{Created: &fsm.Created{Job: revision("v1")}})
+	f.propose(fsm.Event{Updated: &fsm.Updated{Job: revision("v2")}})
 	f.do("", "/jobs/www/prod/routes/versions", nil).expect(200,
 		`a: b].content, line 1</b><del>− "v1"</del><ins>+ "v2"</ins>`,
 		`LONG</b><del>− …`, `→ v1 → end"</del><ins>+ …`, `→ v2 → end"</ins>`,

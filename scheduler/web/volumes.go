@@ -4,9 +4,9 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/web"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
@@ -19,13 +19,13 @@ type volumeList struct {
 }
 
 // volumesOf returns the volumes of a job, or of all jobs if the key is empty.
-func (req *pageRequest) volumesOf(key core.Key) []v1.Volume {
+func (req *pageRequest) volumesOf(key fsm.Key) []v1.Volume {
 	all, _ := req.svc.Volumes(req.visitor.Principal, string(key)) // the visitor may read, or there would be no page
 	return all.Volumes
 }
 
 // listVolumes returns the selected volumes, with the space of those whose task has been measured.
-func (req *pageRequest) listVolumes(key core.Key, selected func(v1.Volume) bool) volumeList {
+func (req *pageRequest) listVolumes(key fsm.Key, selected func(v1.Volume) bool) volumeList {
 	volumes := slices.DeleteFunc(req.volumesOf(key), func(v v1.Volume) bool { return !selected(v) })
 	list := volumeList{More: max(0, len(volumes)-maxRows)}
 	if key == service.NoJob { // the other pages have measured their tasks
@@ -33,7 +33,7 @@ func (req *pageRequest) listVolumes(key core.Key, selected func(v1.Volume) bool)
 	}
 	list.Table.Head = []string{"INSTANCE", "NAME", "STATE", "SIZE", "USED", "FREE", "HOST", "ID"}
 	for _, v := range volumes[:len(volumes)-list.More] {
-		slot, used, free := core.Slot{Job: core.Key(v.Job), Instance: v.Instance}, "", ""
+		slot, used, free := fsm.Slot{Job: fsm.Key(v.Job), Instance: v.Instance}, "", ""
 		if measured := req.usage.volume(v); measured.Used != nil {
 			used = format.Size(*measured.Used)
 			free = format.Size(*measured.Free)
@@ -51,8 +51,8 @@ func (req *pageRequest) listVolumes(key core.Key, selected func(v1.Volume) bool)
 
 // measureVolumes measures the tasks that use volumes, which may belong to different jobs.
 func (req *pageRequest) measureVolumes(volumes []v1.Volume) {
-	byJob := map[core.Key][]*core.Task{}
-	req.reader.View(func(s *core.State) {
+	byJob := map[fsm.Key][]*fsm.Task{}
+	req.reader.View(func(s *fsm.State) {
 		for _, v := range volumes {
 			if t := s.Tasks[v.Task]; t != nil {
 				byJob[t.Job] = append(byJob[t.Job], t)

@@ -5,15 +5,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // why explains the state of an instance, or of all instances. The result is empty if the
 // instance is gone, or if another node is the leader, which the page header reports.
-func (req *pageRequest) why(key core.Key, instance int) v1.Why {
+func (req *pageRequest) why(key fsm.Key, instance int) v1.Why {
 	start := time.Now()
 	why, err := req.svc.Why(req.r.Context(), req.visitor.Principal, key, instance)
 	if slices.ContainsFunc(why.Instances, func(i v1.WhyInstance) bool { return i.Vetoes != nil }) {
@@ -35,13 +35,13 @@ func withoutJobStatus(why v1.Why) v1.Why {
 
 // explainJob returns the output of "dewar job why" for all instances that need attention. It omits
 // what that says about the given tasks, which the page lists in tables.
-func (req *pageRequest) explainJob(key core.Key, tasks []*core.Task) []jobs.Explanation {
+func (req *pageRequest) explainJob(key fsm.Key, tasks []*fsm.Task) []jobs.Explanation {
 	why := withoutJobStatus(req.why(key, service.AllInstances))
 	why.Instances = slices.DeleteFunc(why.Instances, func(i v1.WhyInstance) bool {
-		status := core.Status(i.Status)
+		status := fsm.Status(i.Status)
 		failing := i.CrashLoop || jobs.IsUnkillable(&i)
 		// A running instance is listed if its replacement is blocked.
-		waiting := service.SeverityOf(status) >= service.SeverityWaiting || status == core.TaskRunning
+		waiting := service.SeverityOf(status) >= service.SeverityWaiting || status == fsm.TaskRunning
 		return !failing && !waiting
 	})
 	if len(why.Instances) == 0 && len(why.Details) == 0 && why.Missing == "" && !jobs.BudgetInUse(why.RestartBudget) {
@@ -94,7 +94,7 @@ func extractBudgetCauses(why *v1.Why) (lines []string) {
 
 // omitListedFacts removes from the causes what the page's tables of tasks show: earlier tasks,
 // and the status and host of the current one. Instances with the same cause then form one group.
-func omitListedFacts(instances []v1.WhyInstance, tasks []*core.Task) {
+func omitListedFacts(instances []v1.WhyInstance, tasks []*fsm.Task) {
 	hosts := map[int]string{} // by instance
 	for _, t := range tasks {
 		if t.Status.Active() && t.Host != "" {
@@ -103,7 +103,7 @@ func omitListedFacts(instances []v1.WhyInstance, tasks []*core.Task) {
 	}
 	for i := range instances {
 		instance := &instances[i]
-		heading := service.StatusHeading(core.Status(instance.Status), hosts[instance.Instance])
+		heading := service.StatusHeading(fsm.Status(instance.Status), hosts[instance.Instance])
 		instance.Causes = nil
 		for _, cause := range instance.Details {
 			if cause.Code != v1.CausePreviousTask {

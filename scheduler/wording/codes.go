@@ -33,10 +33,25 @@ const (
 	CodeHostsLost       Code = "hosts_lost"
 	CodeNoneServes      Code = "none_serves"
 	CodeHostReturned    Code = "host_returned"
+	CodeUpdatedDown     Code = "updated_down"
+	CodeLastStays       Code = "last_stays"
+	CodeStayedDown      Code = "stayed_down"
+
+	CodeRunBeforeRestore Code = "run_before_restore"
+	CodeRunInBackup      Code = "run_in_backup"
+	CodePendingInBackup  Code = "pending_in_backup"
+	CodeRunLate          Code = "run_late"
+	CodeRunInterrupted   Code = "run_interrupted"
 )
 
 // codeTexts holds a format string for each code. Its only verb is %v.
 var codeTexts = map[Code]string{
+	CodeRunBeforeRestore: "not started, because it may have run before a backup was restored",
+	CodeRunInBackup:      "not retried, because it may have finished before a backup was restored",
+	CodePendingInBackup:  "it was pending in a backup that has been restored",
+	CodeRunLate:          "late: the scheduler had no leader",
+	CodeRunInterrupted:   "killed because the next run was due",
+
 	CodeTooFewReady:     "the %vsla_policy (%v) requires %v of %v instances to be ready%v (ready: %v)",
 	CodeTooFewListed:    "the task is degraded but still listed, and the sla_policy requires %v of %v instances (listed: %v)",
 	CodeMayRecover:      "the task was serving less than %v ago and may recover, and the sla_policy requires %v of %v instances (listed: %v)",
@@ -59,6 +74,9 @@ var codeTexts = map[Code]string{
 	CodeHostsLost:       "hosts were lost or rebooted soon after starting the new revision: %v, then %v",
 	CodeNoneServes:      "%v failed, and no task of the new revision became ready and stayed up within %v (start_timeout)",
 	CodeHostReturned:    "instance %v is the only one known to serve; %v has returned, but instance %v does not serve yet",
+	CodeUpdatedDown:     "instance %v has the new revision, but does not serve",
+	CodeLastStays:       "instance %v is the last one that serves, and instance %v has the new revision, but does not serve; if its host is broken, drain it",
+	CodeStayedDown:      "the update could not finish within %v (start_timeout): %v",
 }
 
 // codedMessage is the stored form of a message with a code.

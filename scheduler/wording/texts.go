@@ -2,7 +2,6 @@ package wording
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 )
 
@@ -12,14 +11,10 @@ import (
 // cannot change; a new message gets a Code instead.
 type Text struct{ Legacy, Current string }
 
-// texts lists every Text, for Reword.
-var texts []Text
+func newText(legacy, current string) Text { return Text{legacy, current} }
 
-func newText(legacy, current string) Text {
-	m := Text{legacy, current}
-	texts = append(texts, m)
-	return m
-}
+// Matches reports whether a stored message is m, which must have no arguments.
+func (m Text) Matches(stored string) bool { return stored == m.Current || stored == m.Legacy }
 
 // Messages about tasks.
 var (
@@ -67,57 +62,14 @@ var (
 	BlockedTimeout  = newText("no instance of the job could be taken down within %v (start_timeout): %v", "no instance could be stopped within %v (start_timeout): %v")
 )
 
-// legacyPattern recognizes the Legacy wording of a Text.
-type legacyPattern struct {
-	// The text before the first argument, and between the first two. They rule out most messages
-	// faster than full does.
-	prefix, infix string
-
-	full *regexp.Regexp // captures the arguments, and then any details that follow the message
-}
-
-// legacyPatterns has a pattern for each element of texts.
-var legacyPatterns = compileLegacyPatterns()
-
-func compileLegacyPatterns() []legacyPattern {
-	var patterns []legacyPattern
-	for _, m := range texts {
-		prefix, rest, _ := strings.Cut(m.Legacy, "%v")
-		infix, _, _ := strings.Cut(rest, "%v")
-		pattern := regexp.QuoteMeta(m.Legacy)
-		if head, ok := strings.CutSuffix(pattern, "%v"); ok {
-			pattern = head + "(.+)"
-		}
-		pattern = strings.ReplaceAll(pattern, "%v", `(\S+)`)
-		patterns = append(patterns, legacyPattern{prefix: prefix, infix: infix, full: regexp.MustCompile(`(?s)^` + pattern + `(: .*)?$`)})
-	}
-	return patterns
-}
-
-// Reword returns the current wording of a stored message, for display: one with a code, or one that
-// was stored in format 1 or 2. It returns any other text unchanged.
+// Reword returns the text of a stored message that has a code, for display. It returns any other message
+// as it was stored.
 func Reword(stored string) string {
 	if text, ok := Decode(stored); ok {
 		return text
 	}
 	if reason, ok := strings.CutPrefix(stored, strings.TrimSuffix(StillRunning.Current, "%v")); ok { // it embeds a stored message
 		return fmt.Sprintf(StillRunning.Current, Reword(reason))
-	}
-	for i, m := range texts {
-		// This function runs for every step of every listed task, and few are legacy messages.
-		pattern := &legacyPatterns[i]
-		if !strings.HasPrefix(stored, pattern.prefix) || !strings.Contains(stored, pattern.infix) {
-			continue
-		}
-		match := pattern.full.FindStringSubmatch(stored)
-		if match == nil {
-			continue
-		}
-		var args []any
-		for _, arg := range match[1 : len(match)-1] {
-			args = append(args, Reword(arg))
-		}
-		return fmt.Sprintf(m.Current, args...) + match[len(match)-1]
 	}
 	return stored
 }

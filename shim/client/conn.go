@@ -147,7 +147,7 @@ func (c *Conn) Hello(version string) error { return c.request(protocol.RequestHe
 func (c *Conn) End() error { return c.request(protocol.RequestEnd) }
 
 // Next tells the shim that this supervisor is about to exit for a successor, which the shim
-// then starts immediately. Older shims reject the request.
+// then starts immediately.
 func (c *Conn) Next() error { return c.request(protocol.RequestNext) }
 
 // Rotate asks the shim to rotate the stdout or stderr of a run at the end of its current line, or at

@@ -1,14 +1,20 @@
 package client
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/shim/spawn"
@@ -42,6 +48,7 @@ func ReadSecrets(dir task.Dir, shim int, r task.RunID) ([][]byte, error) {
 
 // KnownSecrets returns the values that a run may have got for its secrets, so that they can be masked: those
 // that the shim with the given pid still keeps, and those in the files now. It omits what it cannot read.
+// A file may hang, so a supervisor uses ReadSecrets instead.
 //
 // It returns nothing for another user's task. That user could name any file as a secret, and have guesses at
 // its content confirmed.
@@ -54,6 +61,63 @@ func KnownSecrets(dir task.Dir, shim int, r task.RunID) [][]byte {
 	spec.Secrets = slices.DeleteFunc(spec.Secrets, isSpecialFile)
 	spec.SecretFiles = slices.DeleteFunc(spec.SecretFiles, isSpecialFile)
 	return append(kept, spawn.CurrentSecrets(&spec, nil)...)
+}
+
+// KnowsSecrets reports whether KnownSecrets has every value that a run has got: the shim still keeps them, or
+// their files are readable and have not changed since the run was started.
+func KnowsSecrets(dir task.Dir, shim int, r task.RunID, started time.Time) bool {
+	spec, owner, err := ReadSpec(dir, r)
+	if err != nil || owner != os.Geteuid() {
+		return false
+	}
+	if kept, _ := ReadSecrets(dir, shim, r); len(kept) > 0 {
+		return true
+	}
+	for _, secret := range slices.Concat(spec.Secrets, spec.SecretFiles) {
+		_, path, _ := strings.Cut(secret, "=")
+		var st unix.Stat_t
+		if isSpecialFile(secret) || unix.Access(path, unix.R_OK) != nil || unix.Stat(path, &st) != nil {
+			return false
+		}
+		if st.Ctim.Nano() > started.UnixNano() {
+			return false
+		}
+	}
+	return true
+}
+
+// OutdatedSecrets returns the sorted names of the files that no longer hold the value that a live run was started
+// with. It ignores pipes and unreadable files. Like KnownSecrets, it rejects another user's task, with
+// fs.ErrPermission.
+func OutdatedSecrets(dir task.Dir, shim int, r task.RunID) ([]string, error) {
+	spec, owner, err := ReadSpec(dir, r)
+	if err != nil {
+		return nil, err
+	}
+	if owner != os.Geteuid() {
+		return nil, fmt.Errorf("the task was started by another user: %w", fs.ErrPermission)
+	}
+	original, err := ReadSecrets(dir, shim, r)
+	secrets := slices.Concat(spec.Secrets, spec.SecretFiles)
+	if err != nil || len(original) != len(secrets) {
+		return nil, err
+	}
+	for _, list := range [][]string{spec.Secrets, spec.SecretFiles} {
+		for i, secret := range list {
+			if isSpecialFile(secret) {
+				list[i] = "" // CurrentSecrets returns the original value for a file that it cannot open
+			}
+		}
+	}
+	var names []string
+	for i, value := range spawn.CurrentSecrets(&spec, original) {
+		if !bytes.Equal(value, original[i]) {
+			_, path, _ := strings.Cut(secrets[i], "=")
+			names = append(names, filepath.Base(path))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }
 
 // isSpecialFile reports whether the path in a NAME=path is not a regular file. Reading a pipe would take

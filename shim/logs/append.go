@@ -85,6 +85,7 @@ func (st *Stream) resetAfterTruncate() {
 
 // recordWrite records that n bytes were written at off.
 func (st *Stream) recordWrite(off int64, n int) {
+	st.logged += int64(n)
 	end := off + int64(n)
 	if st.lastByte != 0 && st.byteAt(off-1) == 0 && st.byteAt(0) == 0 {
 		off, end = 0, st.closeHole(off, end)

@@ -64,28 +64,40 @@ func (f *Forwarder) CloseStream(st *Stream) {
 	st.tail = ring{}
 }
 
-// Forward moves up to maxBytesPerEvent bytes from a stream's pipe to its destinations, and
-// reports whether the pipe is at EOF.
-func (f *Forwarder) Forward(o *Output, st *Stream) (eof bool) {
-	const nameCheckInterval = int64(time.Second)
+// State is the state of a stream after a call of Forward.
+type State uint8
+
+const (
+	Open   State = iota
+	Paused       // its log was deleted: call Forward after RestoreDelay, or once the pipe has no writers
+	AtEOF
+)
+
+// Forward moves up to maxBytesPerEvent bytes from a stream's pipe to its destinations.
+func (f *Forwarder) Forward(o *Output, st *Stream) State {
 	now := proc.BootTime()
-	if o.Config.trimmed && st.file >= 0 && now >= st.nextNameCheck {
-		st.nextNameCheck = now + nameCheckInterval
-		st.restoreName(o)
+	if st.restoreDue {
+		st.restore(o)
+	} else if st.needsRestore(o, now) {
+		st.restoreDue = true
+		return Paused
 	}
 	n, err := f.transfer(o, st, maxBytesPerEvent)
 	if n == 0 && err != syscall.EAGAIN {
-		return true
+		return AtEOF
 	}
 	const batchWindow, smallTransfer = 4_000_000, largePipeSize / 2
 	f.shouldBatch = n > 0 && n < smallTransfer && now-f.lastTransfer < batchWindow
 	f.lastTransfer = now
-	return false
+	return Open
 }
 
 // Drain forwards the current content of a stream's pipe. It does not wait for processes that
 // may still write to it.
 func (f *Forwarder) Drain(o *Output, st *Stream) {
+	if st.restoreDue || st.needsRestore(o, proc.BootTime()) {
+		st.restore(o)
+	}
 	for left := st.buffered(); left > 0; {
 		n, err := f.transfer(o, st, min(left, maxBytesPerEvent))
 		if n == 0 || err != nil {
@@ -128,7 +140,7 @@ func (f *Forwarder) transfer(o *Output, st *Stream, maxBytes int) (int, error) {
 			i = 1
 		}
 		f.limitConsoleSize(len(b))
-		st.dropped += int64(f.console[i].write(i+1, b))
+		st.consoleDropped += int64(f.console[i].write(i+1, b))
 	}
 	n := len(b)
 	if o.Config.file {

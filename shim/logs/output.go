@@ -38,6 +38,10 @@ type Output struct {
 	Config  Config
 	Streams [2]Stream
 
+	// RunDir is the run's directory, relative to the task's, which must be the working directory. If it is
+	// empty, a deleted log directory is not created again.
+	RunDir string
+
 	tail []byte // backs the result of Forwarder.StderrTail
 }
 
@@ -55,7 +59,21 @@ func (o *Output) Stderr() *Stream {
 }
 
 // Dropped returns the number of bytes that could not be written.
-func (o *Output) Dropped() int64 { return o.Streams[0].dropped + o.Streams[1].dropped }
+func (o *Output) Dropped() int64 {
+	return o.Streams[0].dropped + o.Streams[1].dropped + o.consoleDropped()
+}
+
+func (o *Output) consoleDropped() int64 {
+	return o.Streams[0].consoleDropped + o.Streams[1].consoleDropped
+}
+
+// FillStatus records in a status how many bytes were written and dropped.
+func (o *Output) FillStatus(s *protocol.Status) {
+	s.Dropped = o.Dropped()
+	s.ConsoleDropped = o.consoleDropped()
+	s.StdoutBytes = o.Streams[0].logged
+	s.StderrBytes = o.Streams[1].logged
+}
 
 // HasOpenPipe reports whether the read end of either pipe is open.
 func (o *Output) HasOpenPipe() bool { return o.Streams[0].ReadEnd >= 0 || o.Streams[1].ReadEnd >= 0 }

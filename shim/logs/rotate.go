@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"errors"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -24,30 +25,6 @@ func (o *Output) Rotate(stream string, urgent bool) bool {
 		st.rotate(o)
 	}
 	return true
-}
-
-// restoreName starts a new log file if another program has moved, deleted or replaced the open one, which
-// the supervisor could then no longer trim. A replacement, such as an edited copy, is kept.
-func (st *Stream) restoreName(o *Output) {
-	var open, named syscall.Stat_t
-	var scratch [40]byte
-	fd, err := sys.OpenatZ(st.dir, st.fileName(scratch[:0], kindLog, 0), unix.O_PATH|syscall.O_NOFOLLOW, 0)
-	if err == nil {
-		err = syscall.Fstat(fd, &named)
-		sys.Close(fd)
-	}
-	if (err != nil && err != syscall.ENOENT) || syscall.Fstat(st.file, &open) != nil {
-		return
-	}
-	switch {
-	case named.Ino == open.Ino:
-	case named.Size > 0:
-		st.rotateDue = true
-		st.rotate(o)
-	default:
-		st.closeLog(o)
-		_ = st.reopen(o) // on failure, the next write retries
-	}
 }
 
 // closeLog closes the log file and its index.
@@ -145,6 +122,9 @@ func (st *Stream) fileName(buf []byte, kind logKind, n int) []byte {
 // reopen creates a new log file.
 func (st *Stream) reopen(o *Output) error {
 	fd, err := createLog(st.dir, o.Config.Dir, st.name, o.Config.UID, o.Config.GID)
+	if errors.Is(err, syscall.ENOENT) && st.restoreDir(o) {
+		fd, err = createLog(st.dir, o.Config.Dir, st.name, o.Config.UID, o.Config.GID)
+	}
 	if err != nil {
 		return err
 	}

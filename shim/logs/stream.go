@@ -19,9 +19,12 @@ type Stream struct {
 	gid             int
 	pipeGrown       bool      // the pipe was found full and has been enlarged
 	rotateDue       bool      // rotate after the current line
-	nextNameCheck   int64     // boot time; see restoreName
+	nextNameCheck   int64     // boot time; see needsRestore
+	restoreDue      bool      // the stream is paused, and the next transfer restores its log
 	noSplice        bool      // splice is unavailable, so bytes are copied through user space
-	dropped         int64     // bytes that could not be written
+	logged          int64     // bytes written to the log, in all its files
+	dropped         int64     // bytes that could not be written to the log
+	consoleDropped  int64     // bytes that could not be written to the console
 	unreportedDrops int64     // dropped bytes that the log does not mention yet
 	dropErr         error     // the last error that caused bytes to be dropped
 	tail            ring      // for stderr: output that is no longer in the log file, or never was

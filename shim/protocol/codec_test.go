@@ -26,7 +26,7 @@ func anySpec(t *rapid.T) Spec {
 		Dest:    rapid.SampledFrom([]LogDest{ToFile, ToConsole, ToBoth, ToNone}).Draw(t, "dest"),
 		Mode:    rapid.SampledFrom([]LogMode{LogStandard, LogRotate}).Draw(t, "mode"),
 		LogSize: rapid.Int64Range(1, 1<<62).Draw(t, "size"), Backups: rapid.IntRange(0, 1000).Draw(t, "backups"),
-		Notify: rapid.Bool().Draw(t, "notify"), Trimmed: rapid.Bool().Draw(t, "trimmed"), Merged: rapid.Bool().Draw(t, "merged"), CwdExplicit: rapid.Bool().Draw(t, "cwd explicit"),
+		Notify: rapid.Bool().Draw(t, "notify"), AllCPUs: rapid.Bool().Draw(t, "all CPUs"), Trimmed: rapid.Bool().Draw(t, "trimmed"), Merged: rapid.Bool().Draw(t, "merged"), CwdExplicit: rapid.Bool().Draw(t, "cwd explicit"),
 	}
 	s.Args[0] += "x"
 	return s
@@ -69,6 +69,9 @@ func TestStatusRoundTrip(t *testing.T) {
 			}
 			want.EndedWall, want.EndedBoot, want.UTime, want.STime, want.MaxRSS = 1, 2, 3, 4, n.Draw(t, "rss")
 			want.Tail, want.Orphans, want.Dropped = anyText.Draw(t, "tail"), rapid.IntRange(0, 9).Draw(t, "left"), n.Draw(t, "dropped")
+			want.ConsoleDropped = n.Draw(t, "console dropped")
+			want.StdoutBytes = n.Draw(t, "stdout bytes")
+			want.StderrBytes = n.Draw(t, "stderr bytes")
 			want.Lingered = rapid.Bool().Draw(t, "lingered")
 		}
 		b := want.Append(nil)

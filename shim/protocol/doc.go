@@ -41,7 +41,7 @@
 //	  │ ◀─ bell list ────────────────────────── │  notifications were dropped: request a list
 //
 // Requests can be added without a new version: a shim rejects an unknown request, and the
-// supervisor continues without it. "next", "pipes" and "rotate" were added that way. A
+// supervisor continues without it. "pipes" and "rotate" were added that way. A
 // supervisor that does not request pipes receives no "pipes" frames.
 //
 // "rotate" applies in either mode. With true, for urgent, a repeated request does not wait for the
@@ -75,17 +75,19 @@
 //	mode         standard (a file grows without bound) or rotate
 //	log_size     bytes of one file, in mode rotate
 //	backups      number of rotated files to keep
-//	trimmed      1: start a new log if another program moves, deletes or replaces it; older shims ignore this
+//	trimmed      1: start a new log also if another program moves it and puts a file in its place; older shims ignore this
 //	notify       1: create a $NOTIFY_SOCKET
 //	notify_shared 1: give it mode 0666, in a directory with mode 0700; older shims ignore this
 //	watchdog     1: write the watchdog file
 //	server       1: the task does not serve while this process is down; older shims ignore this and the next two
 //	daemon       1: the process is down even after an exit with status 0
 //	ephemeral    1: the process does not keep the task alive
+//	all_cpus     1: reset the CPU affinity after joining the cgroups; older shims ignore this
 //	cwd          absolute
 //	user         name, for error messages
 //	umask        decimal
 //	nnp          1: no_new_privs
+//	new_keyring  1: join a new session keyring; older shims ignore this
 //	groups       supplementary groups, separated by spaces
 //	arg          repeated; the first is looked up in env's PATH if it has no slash
 //	env          repeated; NAME=value; the complete environment
@@ -109,6 +111,8 @@
 //	stop_until   boot time in ns by which it must exit, after a stop request
 //	stop_tick    clock tick at which the stop began; absent from older shims
 //	stop_heard   clock tick at which all its processes got the signal; 0: only the main process did
+//	dropped      bytes that could not be written; the first such byte causes a new status, except in older shims
+//	console_dropped   the part of these that was for the console; absent from older shims
 //
 // and for an ended run also one of error, signal with core, and exit:
 //
@@ -118,7 +122,7 @@
 //	ended_wall, ended_boot   when its main process and its session were gone, ns
 //	utime_ns, stime_ns, maxrss (bytes)
 //	left         number of live descendants in other sessions; 0 when emptied
-//	dropped      log bytes that could not be written
+//	stdout_bytes, stderr_bytes   written to each log, in all its files; absent from older shims
 //	lingered     1 if the rest of the session had to be terminated, a second after exit status 0
 //	tail         up to 4096 bytes of the end of stderr, unless exit is 0
 //	end          1

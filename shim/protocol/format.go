@@ -127,7 +127,3 @@ func (e *envelope) check() error {
 	}
 	return nil
 }
-
-// BySignal is the prefix of the "by" field when the shutdown was requested by a signal to the
-// shim.
-const BySignal = "signal "

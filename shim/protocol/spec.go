@@ -23,6 +23,7 @@ type Spec struct {
 	User        string
 	Umask       int
 	NoNewPrivs  bool
+	NewKeyring  bool // the run gets its own session keyring instead of the shim's
 
 	LogDir  string // of stdout and stderr, relative to the task's directory
 	LogUID  int    // owner of the logs and $NOTIFY_SOCKET, for a command that starts as another user and changes credentials itself; 0 means UID
@@ -38,13 +39,14 @@ type Spec struct {
 	NotifyShared bool // any user may write to the socket, but only the shim's can reach it on the host
 	Watchdog     bool // update the watchdog file on each WATCHDOG=1
 
-	// These tell a contained shim whether its task is dead, if a read-only disk leaves it without a supervisor.
+	// These tell a contained shim whether its task is dead, if a failed disk leaves it without a supervisor.
 	Server    bool // the task does not serve while the process is down
 	Daemon    bool // the process is down even after an exit with status 0
 	Ephemeral bool // the process does not keep the task alive
 
 	Group   string   // directory of the v2 cgroup to start in; empty means the shim's cgroup
 	Joins   []string // cgroup.procs files of v1 cgroups to join before any user code runs
+	AllCPUs bool     // do not inherit the shim's CPU affinity, so that the cgroup's cpuset alone applies
 	Rlimits []Rlimit // empty means the shim's limits, with its original RLIMIT_NOFILE
 	Capped  []int    // resources in Rlimits that are defaults, and are clamped to what the shim may set
 	Nice    int
@@ -143,8 +145,10 @@ func (s *Spec) visitFields(f *fieldCodec) {
 	f.text("user", &s.User)
 	numberField(f, "umask", &s.Umask)
 	f.flag("nnp", &s.NoNewPrivs)
+	f.flag("new_keyring", &s.NewKeyring)
 	f.list("groups", &s.Groups)
 	f.text("group", &s.Group)
+	f.flag("all_cpus", &s.AllCPUs)
 	f.rlimits("rlimits", &s.Rlimits)
 	f.list("capped", &s.Capped)
 	numberField(f, "nice", &s.Nice)

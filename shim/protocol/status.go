@@ -52,11 +52,19 @@ type Status struct {
 	MaxRSS    int64  // in bytes; at least the shim's RSS at the fork
 	Tail      string // the end of stderr, unless the run exited with status 0
 	Orphans   int    // number of live descendants in other sessions
-	Dropped   int64  // log bytes that could not be written
+
+	// Until the run has ended, these are lower bounds. Older shims record only Dropped, and only at the end.
+	Dropped        int64 // bytes that could not be written, to a log file or to the console
+	ConsoleDropped int64 // the part of Dropped that was for the console
+	StdoutBytes    int64 // bytes written to the log stdout, including those that were removed since
+	StderrBytes    int64
 
 	Lingered bool // after exit status 0, the rest of its session stayed for the whole grace period
 	Times    bool // logs written at more than one time have a timestamp index (see TimesRecordSize)
 }
+
+// LogDropped returns the number of bytes that could not be written to the log files.
+func (s *Status) LogDropped() int64 { return s.Dropped - s.ConsoleDropped }
 
 // Append appends the encoded status to b.
 func (s *Status) Append(b []byte) []byte {
@@ -89,6 +97,8 @@ func (s *Status) visitFields(f *fieldCodec) {
 		numberField(f, "stop_tick", &s.StopTick)
 		numberField(f, "stop_heard", &s.StopSignalTick)
 	}
+	numberField(f, "dropped", &s.Dropped)
+	numberField(f, "console_dropped", &s.ConsoleDropped)
 	if f.decoding || s.State == Ended {
 		s.visitFinalFields(f)
 	}
@@ -111,7 +121,8 @@ func (s *Status) visitFinalFields(f *fieldCodec) {
 	numberField(f, "stime_ns", &s.STime)
 	numberField(f, "maxrss", &s.MaxRSS)
 	numberField(f, "left", &s.Orphans)
-	numberField(f, "dropped", &s.Dropped)
+	numberField(f, "stdout_bytes", &s.StdoutBytes)
+	numberField(f, "stderr_bytes", &s.StderrBytes)
 	if f.decoding || s.Lingered {
 		f.flag("lingered", &s.Lingered)
 	}

@@ -118,10 +118,13 @@ func (p *Plan) addCloseRange(first, last uintptr) {
 	}
 }
 
-// addCredentials adds the calls that set the run's user, groups, umask and no_new_privs. An
+// addCredentials adds the calls that set the run's keyring, user, groups, umask and no_new_privs. An
 // unprivileged user cannot change credentials and keeps the current groups.
 func (p *Plan) addCredentials() error {
 	s := &p.spec
+	if s.NewKeyring { // as proc.JoinNewKeyring does
+		p.add(opOptional, stageCredentials, syscall.SYS_KEYCTL, unix.KEYCTL_JOIN_SESSION_KEYRING, 0)
+	}
 	if syscall.Geteuid() == 0 || s.UID != syscall.Getuid() || s.GID != syscall.Getgid() {
 		const size = 4
 		b := p.arena.allocWords((len(s.Groups)*size + size) / int(wordSize))

@@ -13,7 +13,7 @@ import (
 	"github.com/dewarhq/dewar/internal/sys"
 )
 
-// addLimits adds the calls that set resource limits and the nice value.
+// addLimits adds the calls that set resource limits, the nice value and the CPU affinity.
 func (p *Plan) addLimits() error {
 	s := &p.spec
 	if len(s.Rlimits) == 0 {
@@ -35,6 +35,25 @@ func (p *Plan) addLimits() error {
 		mode = opRequired
 	}
 	p.add(mode, stageNice, syscall.SYS_SETPRIORITY, 0, 0, uintptr(s.Nice))
+	if s.AllCPUs {
+		return p.addAffinityReset()
+	}
+	return nil
+}
+
+// addAffinityReset adds the call that allows all CPUs of the run's cpuset. Since Linux 6.2, joining a cpuset
+// no longer replaces an inherited affinity, such as systemd's CPUAffinity, but intersects with it. The call
+// may fail, because a seccomp filter must not prevent the start.
+func (p *Plan) addAffinityReset() error {
+	const maskSize = 8192 / 8 // in bytes, for the most CPUs that Linux supports
+	mask := p.arena.allocWords(maskSize / int(wordSize))
+	if mask == nil {
+		return errArenaFull
+	}
+	for i := range mask {
+		mask[i] = ^uintptr(0)
+	}
+	p.add(opOptional, stageCgroup, unix.SYS_SCHED_SETAFFINITY, 0, maskSize, uintptr(unsafe.Pointer(&mask[0])))
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/filelock"
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
@@ -77,6 +78,18 @@ func (c *Claim) Try(ctx context.Context, started bool) (_ *Conflict, err error) 
 	}
 	c.lock = lock
 	return nil, nil
+}
+
+// IsTaken reports whether a task has claimed a volume of "dewar run" since the boot, and has not released it.
+func IsTaken(volume string) bool {
+	var c Claim
+	var err error
+	if c.path, err = locate("", volume); err != nil {
+		return false
+	}
+	holder, found, _ := readRecord(c.findRecord(volume))
+	boot, _ := proc.BootID()
+	return found && holder.Boot == boot
 }
 
 // findConflict returns nil if the holder that a record of this boot names cannot use the volume any more.

@@ -3,6 +3,7 @@ package control
 import (
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -37,6 +38,8 @@ type Kill struct {
 	Grace  *task.Duration `json:"grace,omitempty"` // see DefaultGrace if nil; 0 kills immediately
 	Reason string         `json:"reason,omitempty"`
 	Lose   bool           `json:"lose,omitempty"` // finish as LOST instead of KILLED
+
+	Cause health.KillCause `json:"cause,omitzero"` // supervisors before 0.16 ignore it
 
 	Shutdown bool `json:"shutdown,omitempty"` // the host is shutting down; the task restarts after boot
 

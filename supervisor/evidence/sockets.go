@@ -3,14 +3,12 @@ package evidence
 import (
 	"bufio"
 	"context"
-	"encoding/hex"
 	"fmt"
-	"net/netip"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/procnet"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -100,7 +98,7 @@ func parseInetSocket(kind, line string) (row, inode string) {
 		state = tcpStates[n]
 	}
 	send, recv, _ := strings.Cut(f[4], ":")
-	return fmt.Sprintf("%-6s %-12s %-30s %-30s %10d %10d", kind, state, formatAddress(f[1]), formatAddress(f[2]), parseHex(recv), parseHex(send)), f[9]
+	return fmt.Sprintf("%-6s %-12s %-30s %-30s %10d %10d", kind, state, procnet.ParseAddress(f[1]), procnet.ParseAddress(f[2]), parseHex(recv), parseHex(send)), f[9]
 }
 
 func parseHex(s string) uint64 {
@@ -109,24 +107,6 @@ func parseHex(s string) uint64 {
 		return 0
 	}
 	return n
-}
-
-// formatAddress converts an address from the kernel's format: 32-bit words in host byte order
-// (little-endian on all supported platforms), a colon, and the port.
-func formatAddress(s string) string {
-	words, port, ok := strings.Cut(s, ":")
-	b, err := hex.DecodeString(words)
-	if !ok || err != nil || len(b)%4 != 0 {
-		return s
-	}
-	for i := 0; i < len(b); i += 4 {
-		slices.Reverse(b[i : i+4])
-	}
-	ip, ok := netip.AddrFromSlice(b)
-	if !ok {
-		return s
-	}
-	return netip.AddrPortFrom(ip, uint16(parseHex(port))).String()
 }
 
 // parseUnixSocket parses a line of /proc/<pid>/net/unix.

@@ -15,8 +15,8 @@
 //
 // There is no file header. A version number belongs in the first payload, which the reader must
 // understand anyway. A length of 0 is invalid, so a run of zeros is never a record. Zeros from the
-// end of a record to the end of the file are padding, which later appends overwrite. Releases up
-// to 0.13 take padding for a torn tail, and so does Open for a journal without a spare.
+// end of a record to the end of the file are padding, which later appends overwrite. For a journal
+// without a spare, Open takes padding for a torn tail.
 //
 // # Corruption
 //

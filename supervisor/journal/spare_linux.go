@@ -61,8 +61,7 @@ func (j *Journal) RecycleDue() bool { return j.size-j.recycledAt >= MinRecycleBy
 // stays in use, unless only the directory sync failed.
 //
 // Every second call brings an inode back with other content. A Reader notices that by the first
-// record, which must therefore differ between snapshots. A Reader of 0.13 or earlier does not, so
-// after each call the caller must make those that stay open start over.
+// record, which must therefore differ between snapshots.
 func (j *Journal) Recycle() error {
 	if j.snapshot == nil {
 		return errors.New("recycle journal: it has no spare")

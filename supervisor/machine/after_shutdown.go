@@ -76,13 +76,14 @@ func (m *Machine) StartOver(at Instant) ([]Record, error) {
 var errNotFinished = errors.New("the task has not finished")
 
 // AfterUndo is StartOver for a task that is brought back because its replacement has failed. Its
-// steps get TolerateStep. note is a sentence that explains the undo.
-func (m *Machine) AfterUndo(at Instant, note string) ([]Record, error) {
+// steps get TolerateStep. note is a sentence that explains the undo, and failedTask the ID of the
+// replacement, or "" if a user has chosen to go back.
+func (m *Machine) AfterUndo(at Instant, note, failedTask string) ([]Record, error) {
 	if !m.terminal() {
 		return nil, errNotFinished
 	}
 	next := m.startedOver(at)
-	next.markUndone(m, note)
+	next.markUndone(m, note, failedTask)
 	return next.Snapshot()
 }
 
@@ -97,7 +98,7 @@ func (m *Machine) Reinstate(note string) ([]Record, error) {
 		return nil, err
 	}
 	next.Kill.Shutdown = true
-	next.markUndone(m, note)
+	next.markUndone(m, note, "")
 	return next.Snapshot()
 }
 
@@ -144,6 +145,7 @@ func (m *Machine) startedOver(at Instant) *Machine {
 	}
 	if m.Kill.forShutdown() {
 		next.Undo = m.Undo
+		next.UndoneTask = m.UndoneTask
 	}
 	next.unknownType = m.unknownType
 	for i := range m.procs {
@@ -151,6 +153,8 @@ func (m *Machine) startedOver(at Instant) *Machine {
 		p.history = old.history
 		p.prunedOOMKills = old.prunedOOMKills
 		p.runs = old.runs
+		p.undoRuns = old.undoRuns
+		p.awaitsUndoRun = old.awaitsUndoRun
 		p.failedRuns = old.failedRuns
 		p.streak = old.streak
 		p.heldBy = old.heldBy
@@ -181,9 +185,11 @@ func (m *Machine) copyForRewrite() (*Machine, error) {
 
 // markUndone stores the note of an undo, and gives TolerateStep to the processes that are steps in
 // old.
-func (m *Machine) markUndone(old *Machine, note string) {
+func (m *Machine) markUndone(old *Machine, note, failedTask string) {
 	m.Undo = note
+	m.UndoneTask = failedTask
 	for i := range m.procs {
+		m.procs[i].awaitsUndoRun = old.procs[i].runs > 0
 		if old.procs[i].hasSucceeded() {
 			m.procs[i].stepRule = TolerateStep
 		}

@@ -67,6 +67,7 @@ func parseProcess(w commandLine) task.Process {
 	p.Name = w.args[0]
 	p.Cmdline = w.options["cmdline"]
 	p.Daemon, p.Ephemeral, p.Final, p.Leave = w.has("daemon"), w.has("ephemeral"), w.has("final"), w.has("leave")
+	p.StayUp = w.has("stay_up")
 	p.MaxFailures = w.int("max_failures", 1)
 	p.Resources = w.optionalResources()
 	p.MinDuration = w.duration("min_duration", p.MinDuration)

@@ -54,8 +54,7 @@ func (m *Machine) decideActive(now int64) []Decision {
 	if change, ok := m.budget().decide(now); ok {
 		return []Decision{{Record: change}}
 	}
-	d := m.appendRetryAnnouncements(nil)
-	d = m.appendExpiredSnoozes(d, now)
+	d := m.appendExpiredSnoozes(nil, now)
 	d = m.appendStops(d, now)
 	d = m.appendTimeouts(d, now)
 	return m.appendStarts(d, &m.plans[ordinary], now)
@@ -115,10 +114,14 @@ func (m *Machine) decideFinish(note string) []Decision {
 	if m.plans[final].size == 0 {
 		note = ""
 	}
-	if detached := m.Detached.Reason; detached != "" && detached != m.Reason {
-		note += "; " + detached
+	finished := Finished{State: m.Result, Reason: m.Reason + note}
+	if m.ResultDependsOnFinals() {
+		finished = Finished{State: Failed, Reason: m.finalFailureReason(note)}
 	}
-	return []Decision{{Finished{State: m.Result, Reason: m.Reason + note}, End{}}}
+	if detached := m.Detached.Reason; detached != "" && detached != m.Reason {
+		finished.Reason += "; " + detached
+	}
+	return []Decision{{finished, End{}}}
 }
 
 // appendStarts adds decisions to start the eligible processes whose delay has passed, in file

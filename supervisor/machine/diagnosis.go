@@ -1,8 +1,7 @@
 package machine
 
 import (
-	"strings"
-
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -19,6 +18,7 @@ const (
 	FailedByMaxFailures                    // the task's max_failures was reached
 	FailedByDeadlock                       // no process was running, and none could start
 	FailedByStorage                        // the link to a volume was replaced; see State.Detached
+	FailedByFinal                          // a final process has failed or has not finished
 )
 
 // FailureRule returns the rule by which the task has failed or is about to. It tests the
@@ -27,9 +27,11 @@ func (m *Machine) FailureRule() FailureRule {
 	switch {
 	case m.Result != Failed:
 		return NotFailed
+	case m.FinalFailed:
+		return FailedByFinal
 	case m.Denied != "":
 		return FailedByEnvironment
-	case m.Detached.Fatal && strings.HasPrefix(m.Reason, m.Detached.Reason):
+	case m.FailedWhileDetached, m.Detached.Fatal && health.IsDetachedReason(m.Reason, m.Detached.Reason):
 		return FailedByStorage
 	case m.Unhealthy != nil:
 		return FailedByHealthCheck

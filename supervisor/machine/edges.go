@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -172,7 +173,7 @@ func (m *Machine) updateSuccessors(i int) {
 		}
 		if run := to.live(); run != nil && e.onLost != onLostIgnore {
 			if !ok {
-				run.DependencyNote = fmt.Sprintf("%s is no longer %s", displayName(p.def.Name), e.when)
+				run.DependencyNote = fmt.Sprintf("%s is no longer %s", health.QuoteName(p.def.Name), e.when)
 			}
 			if e.onLost == onLostRestart {
 				run.DependencyLost = run.DependencyLost || !ok

@@ -45,6 +45,8 @@ func (m *Machine) fold(at Instant, r Record) {
 	case Cleared:
 		m.foldCleared(r)
 	case Finished:
+		m.FinalFailed = r.State != m.Result
+		m.Result = r.State
 		m.Reason = r.Reason
 		m.enter(r.State)
 	case RestartRequested, StopRequested, StartRequested, SignalRequested:
@@ -118,7 +120,7 @@ func (m *Machine) foldKillRequest(r KillRequested) {
 	if m.Kill == nil {
 		m.Kill = &KillRequest{KillRequested: r, At: m.at}
 	}
-	m.Kill.Shutdown = m.Kill.Shutdown && r.Shutdown
+	m.Kill.Shutdown = m.Kill.Shutdown && r.Shutdown && !m.oneOff
 	deadline := max(past, addDuration(m.at.Boot, r.Grace))
 	if m.GraceEnd == 0 || deadline < m.GraceEnd {
 		m.GraceEnd = deadline
@@ -133,6 +135,7 @@ func (m *Machine) foldCleaning(r Cleaning) {
 	m.unpause()
 	m.Result = r.Result
 	m.Reason = r.Reason
+	m.FailedWhileDetached = r.Result == Failed && m.Detached.Fatal
 	m.StopDeadline = max(past, r.Deadline)
 	for i := range m.procs {
 		m.procs[i].restartAfterEnd = false
@@ -176,7 +179,6 @@ func (m *Machine) foldRun(r Record) {
 		id = r.RunID
 		p := &m.procs[m.index[id.Process]]
 		p.fork(m.at)
-		m.unannouncedRetries.put(m.index[id.Process], false) // versions before 0.8 retry without an announcement
 		// An edge can be lost between the decision to start a run and its record, for example by
 		// an earlier record of the same Decide.
 		p.live().DependencyLost = p.unmetOnLost[onLostRestart] > 0

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task"
 )
 
 // Deployments wait for a task to be ready, and service discovery publishes it while it is listed.
@@ -18,6 +19,8 @@ import (
 //     process is up, even if it is one that may be down.
 //   - listed under the same conditions, except that the second covers only processes that serve
 //     (healthRole.serves), and that a failing check passes if it has CountsAsHealthy set.
+//
+// With task.AwaitSteps, a task is also not ready while a step runs; see health_watch.go.
 //
 // A task that waits for the restart budget is not ready, and is not listed either if the scheduler
 // has unlisted it.
@@ -38,8 +41,8 @@ const (
 // Health is the health of a task from its last record until its next one, as a function of time;
 // see At. It shares no data with the machine. The zero value is never ready.
 type Health struct {
-	// summary holds the fields that do not depend on the time. Its Reason and Cause are those that
-	// apply before readyAt.
+	// summary holds the fields that do not depend on the time. Its Problem is the one that
+	// applies before readyAt.
 	summary health.Summary
 
 	// mayBecomeReady is true if the task is ACTIVE, not paused and not about to end. Otherwise it
@@ -54,7 +57,6 @@ type Health struct {
 	listedAt int64
 
 	crashLoops []crashLoop
-	check      CheckID // see Check
 }
 
 // crashLoop is a process that is in a crash loop until a boot time.
@@ -70,12 +72,13 @@ func (h Health) At(boot int64) health.Summary {
 	s.Ready = h.mayBecomeReady && boot >= h.readyAt
 	s.Listed = h.mayBecomeReady && boot >= h.listedAt
 	if s.Ready {
+		s.Problem = health.Problem{}
 		s.Reason = ""
 		s.Cause = health.NoCause
 	}
 	if i := slices.IndexFunc(h.crashLoops, func(c crashLoop) bool { return boot < c.until }); i >= 0 {
 		s.CrashLoop = h.crashLoops[i].process
-		h.setReason(upCondition{process: s.CrashLoop, problem: "is in a crash loop"})
+		h.setProblem(health.Problem{Kind: health.ProcessCrashLoop, Process: s.CrashLoop}, "")
 	}
 	return *s
 }
@@ -110,8 +113,8 @@ func (h Health) NextChange(boot int64) int64 {
 // Unavailable returns the health of a task whose journal no longer describes its processes,
 // because it is damaged or the task has no supervisor. The task is neither ready nor listed, and
 // the rest of the summary remains.
-func (h Health) Unavailable(reason string) Health {
-	h.setReason(upCondition{problem: reason})
+func (h Health) Unavailable(kind health.ProblemKind) Health {
+	h.setProblem(health.Problem{Kind: kind}, "")
 	return Health{summary: h.summary}
 }
 
@@ -131,20 +134,23 @@ func (m *Machine) Health() Health {
 		h.summary = h.summary.BeingStopped()
 	case m.Pause != nil:
 		h.crashLoops = m.crashLoops()
-		h.setReason(upCondition{problem: "the task is paused"})
+		h.setProblem(health.Problem{Kind: health.TaskPaused}, "")
 	default:
 		h.crashLoops = m.crashLoops()
-		ready, listedAt := m.readiness()
+		ready, listedAt := m.readiness(m.processUp)
+		if m.task.Has(task.AwaitSteps) {
+			ready = ready.and(m.stepsDone())
+		}
 		h.mayBecomeReady = true
 		h.readyAt = ready.at
 		h.listedAt = listedAt
-		h.setReason(ready)
+		h.setProblem(ready.problem, "")
 		if m.StorageWait != "" {
-			h.setReason(upCondition{problem: m.StorageWait})
+			h.setProblem(health.Problem{Kind: health.StorageWait}, m.StorageWait)
 		}
 		if request.Waiting() {
 			h.readyAt = never // even if the request is about to be withdrawn
-			h.setReason(upCondition{process: request.Process, check: request.Check, problem: health.CheckFailing})
+			h.setProblem(health.Problem{Kind: health.CheckUnhealthy, Process: request.Process, Check: request.Check}, "")
 		}
 		if request.Unlisted {
 			h.listedAt = never
@@ -153,31 +159,29 @@ func (m *Machine) Health() Health {
 	return h
 }
 
-// setReason makes a condition the reason why the task is not ready, as a sentence for users and as
-// a Cause for programs.
-func (h *Health) setReason(c upCondition) {
-	h.summary.Reason = c.reason()
-	h.check = CheckID{c.process, c.check}
+// setProblem makes p the reason why the task is not ready, and classifies it. detail may be empty.
+func (h *Health) setProblem(p health.Problem, detail string) {
+	h.summary.SetProblem(p, detail)
 	switch failed := h.summary.LastFailure.Process; {
-	case c.check != "":
+	case p.Check != "":
 		h.summary.Cause = health.CauseCheck
-	case failed != "" && (failed == c.process || failed == c.other):
+	case failed != "" && (failed == p.Process || failed == p.Awaited):
 		h.summary.Cause = health.CauseLastFailure
 	default:
 		h.summary.Cause = health.CauseOther
 	}
 }
 
-// Check returns the check that a summary with health.CauseCheck is about.
-func (h Health) Check() CheckID { return h.check }
+// Problem returns why the task is not ready until it becomes so, regardless of any crash loop.
+func (h Health) Problem() health.Problem { return h.summary.Problem }
 
 // readiness combines the conditions of all processes and of the task-level check. It returns the
 // one that is met last, which determines when the task is ready, and the boot time from which the
-// task is listed.
-func (m *Machine) readiness() (ready upCondition, listedAt int64) {
+// task is listed. processUp returns the condition of a required process.
+func (m *Machine) readiness(processUp func(*process) upCondition) (ready upCondition, listedAt int64) {
 	// anyUp and anyListedAt track the first required process to be up. Without them, a task would
 	// be ready or listed with nothing running if all its processes were ignored.
-	anyUp := upCondition{at: never, problem: "no process is running"}
+	anyUp := upCondition{at: never, problem: health.Problem{Kind: health.TaskIdle}}
 	anyListedAt := int64(never)
 	for i := range m.procs {
 		p := &m.procs[i]
@@ -188,7 +192,7 @@ func (m *Machine) readiness() (ready upCondition, listedAt int64) {
 		case p.def.Ephemeral:
 			up = p.ephemeralUp()
 		default:
-			up = m.processUp(p)
+			up = processUp(p)
 			if up.at < anyUp.at {
 				anyUp = up
 			}
@@ -210,11 +214,8 @@ func (m *Machine) readiness() (ready upCondition, listedAt int64) {
 // from which the requirement is met, and the reason to report until then. The zero value is always
 // met.
 type upCondition struct {
-	at      int64  // boot time, never or blocked
-	process string // empty for the task as a whole
-	check   string // empty if the problem does not concern a check
-	problem string // the predicate of the reason: "is starting"
-	other   string // a process whose name ends the reason, as after "is waiting for"
+	at      int64 // boot time, never or blocked
+	problem health.Problem
 
 	// listedEarlier is how many nanoseconds before at the requirement is met for the purpose of
 	// listing. It is an offset so that most conditions can leave it 0. A failing check with
@@ -237,22 +238,13 @@ func (c upCondition) and(d upCondition) upCondition {
 	return c
 }
 
-func (c upCondition) reason() string {
-	switch {
-	case c.check != "":
-		return "check " + CheckID{c.process, c.check}.String() + " " + c.problem
-	case c.other != "":
-		return displayName(c.process) + " " + c.problem + " " + displayName(c.other)
-	case c.process != "":
-		return displayName(c.process) + " " + c.problem
-	}
-	return c.problem
-}
-
 // checksPass returns the condition that all checks of a process pass, or the task-level checks if
 // process is "". Only a record can change a verdict, so the condition is met either always or
 // never. As the reason, an unhealthy check takes precedence over one that has not passed yet.
 func checksPass(process string, checks []check, states []CheckState) upCondition {
+	problem := func(kind health.ProblemKind, check string) health.Problem {
+		return health.Problem{Kind: kind, Process: process, Check: check}
+	}
 	var failing upCondition
 	passed := 0
 	for i := range states {
@@ -261,9 +253,9 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 			passed++
 		case s.CountsAsHealthy:
 			passed++
-			failing = failing.and(upCondition{at: never, process: process, check: s.Name, problem: health.CheckFailing, listedEarlier: never})
+			failing = failing.and(upCondition{at: never, problem: problem(health.CheckUnhealthy, s.Name), listedEarlier: never})
 		case s.Judged.Verdict == judge.Unhealthy:
-			return upCondition{at: never, process: process, check: s.Name, problem: health.CheckFailing}
+			return upCondition{at: never, problem: problem(health.CheckUnhealthy, s.Name)}
 		}
 	}
 	if passed == len(checks) {
@@ -272,7 +264,7 @@ func checksPass(process string, checks []check, states []CheckState) upCondition
 	for i := range checks {
 		name := checks[i].def.Name
 		if s := findCheckState(states, name); s == nil || !s.passes() {
-			return failing.and(upCondition{at: never, process: process, check: name, problem: "has not passed yet"})
+			return failing.and(upCondition{at: never, problem: problem(health.CheckPending, name)})
 		}
 	}
 	return failing

@@ -11,8 +11,9 @@ import (
 // in between. The scheduler must still learn that the task is broken, for example to roll back an
 // update. Health therefore reports failure counts, the last failure, and crash loops.
 //
-// A process is in a crash loop if its last crashLoopThreshold runs have all failed early. This is
-// stricter than a Streak, which is for users and also counts late failures.
+// A process is in a crash loop if its last crashLoopThreshold runs have all failed early, or
+// exited at once although it must stay up (exitedAtOnce). This is stricter than a Streak, which is for
+// users and also counts late failures.
 
 // earlyFailureUptime is the uptime below which a failure counts toward a crash loop.
 const earlyFailureUptime = int64(60 * time.Second)
@@ -24,6 +25,9 @@ func (m *Machine) failureSummary() health.Summary {
 	s := health.Summary{LastFailure: m.LastFailure}
 	for i := range m.procs {
 		p := &m.procs[i]
+		if p.exitedAtOnce(p.lastEnded()) && p.inCrashLoop() { // the loop needs a cause, but no run has failed
+			s.LastFailure = health.Failure{Process: p.def.Name, Exit: health.ProcessExitsAtOnce.Text()}
+		}
 		if p.failedRuns == 0 || !p.required() {
 			continue
 		}
@@ -31,13 +35,17 @@ func (m *Machine) failureSummary() health.Summary {
 		if run := p.latest(); run != nil && run.State == RunFailed {
 			s.Restarts-- // it has not been started again yet
 		}
-		if p.role.oneShot {
-			s.Failures += p.exhausted
-		} else {
-			s.Failures += p.failedRuns
-		}
+		s.Failures += p.countedFailures()
 	}
 	return s
+}
+
+// countedFailures returns the failures of a process that count against a release.
+func (p *process) countedFailures() int {
+	if p.role.oneShot {
+		return p.exhausted
+	}
+	return p.failedRuns
 }
 
 // recordFailure makes a run that has just ended the task's LastFailure, if it has failed and its
@@ -80,7 +88,33 @@ func (m *Machine) restoreLastFailure() {
 }
 
 func (p *process) describeFailure(run *Run) health.Failure {
-	return health.Failure{Process: p.def.Name, Exit: run.DescribeExit(), Output: run.ErrorMessage()}
+	failure := health.Failure{Process: p.def.Name, Exit: run.DescribeExit(), Output: run.ErrorMessage(), StoppedBy: run.StopRule()}
+	if failure.StoppedBy != "" {
+		failure.StopReason = run.withOOM(run.Reason)
+	}
+	return failure
+}
+
+// StopRule returns the rule by which the supervisor has stopped an exited run as failed, or "".
+func (r *Run) StopRule() health.StopRule {
+	// A run that exits by itself just before it is stopped has no reason.
+	if r.State != RunFailed || r.Reason == "" {
+		return ""
+	}
+	return r.StoppedFor().StopRule()
+}
+
+// StopRule returns the rule behind a cause that fails the run, or "" for any other cause.
+func (c Cause) StopRule() health.StopRule {
+	switch c {
+	case CauseHealth:
+		return health.StoppedByCheck
+	case CauseNotReady:
+		return health.StoppedByReadyTimeout
+	case CauseRuntime:
+		return health.StoppedByMaxRuntime
+	}
+	return ""
 }
 
 // crashLoops returns the required processes that are in a crash loop, each with the time at which
@@ -103,11 +137,12 @@ func (m *Machine) crashLoops() []crashLoop {
 }
 
 // inCrashLoop reports whether the last crashLoopThreshold ended runs of a required process have
-// failed early, and the process is still being restarted. It ignores the live run; crashLoops
-// accounts for that. A one-shot process with limited retries is never in a crash loop, and neither
-// is a tolerable step, because they will soon either succeed or be retired.
+// failed early or exited at once, and the process is still being restarted. It ignores the live run;
+// crashLoops accounts for that. A one-shot process with limited retries is never in a crash loop, and
+// neither is a tolerable step, because they will soon either succeed or be retired.
 func (p *process) inCrashLoop() bool {
-	if p.failedRuns < crashLoopThreshold || !p.required() {
+	mayLoop := p.failedRuns >= crashLoopThreshold || p.def.StayUp
+	if !mayLoop || !p.required() {
 		return false
 	}
 	if p.retired != "" || p.heldBy != "" {
@@ -121,7 +156,7 @@ func (p *process) inCrashLoop() bool {
 		if run.Live() {
 			continue
 		}
-		if !p.failedEarly(run) {
+		if !p.failedEarly(run) && !p.exitedAtOnce(run) {
 			break
 		}
 		early++

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -17,37 +18,60 @@ const (
 	// startupUptime applies to a process without checks. It keeps one that crashes at once from
 	// making its task ready.
 	startupUptime = task.Duration(time.Second)
-	// RecoveryUptime replaces startupUptime after a failed run. In a crash loop, it applies even
-	// to a process with checks. It is unrelated to Streak.Recovery.
+	// RecoveryUptime replaces startupUptime after a run that has failed or exited at once. In a crash
+	// loop, it applies even to a process with checks. It is unrelated to Streak.Recovery.
 	RecoveryUptime = task.Duration(5 * time.Second)
 )
 
 // processUp returns when a required process is up, and why it is not before then. The process must
 // not be retired as finished.
 func (m *Machine) processUp(p *process) upCondition {
-	down := func(problem string) upCondition { return upCondition{at: never, process: p.def.Name, problem: problem} }
+	down := func(kind health.ProblemKind) upCondition { return upCondition{at: never, problem: p.problem(kind)} }
 	run := p.live()
 	previous := p.lastEnded()
 	periodic := p.def.Daemon && !p.role.serves
 	switch {
 	case p.heldBy != "":
-		return down("was stopped by an operator")
+		return down(health.ProcessHeld)
 	case p.retired == RetiredFailed:
-		return down("failed and has no retries left")
+		return down(health.ProcessFailed)
 	case run != nil && p.isGoingDown(run):
-		return down("is being stopped")
-	case periodic && previous != nil && previous.State == RunSuccess:
+		return down(health.ProcessStopping)
+	case run == nil && p.exitedAtOnce(previous):
+		return down(health.ProcessExitsAtOnce)
+	case periodic && previous != nil && previous.State == RunSuccess && !p.exitedAtOnce(previous):
 		return upCondition{} // a periodic daemon whose last run succeeded is up, running or not
 	case run == nil && p.lastRunFailed():
-		return down("failed and is waiting to restart")
+		return down(health.ProcessBackingOff)
 	case run == nil && p.unmet > 0:
-		return upCondition{at: blocked, process: p.def.Name, problem: "is waiting for", other: m.firstUnmetEdge(p)}
+		return upCondition{at: blocked, problem: health.Problem{Kind: health.ProcessBlocked, Process: p.def.Name, Awaited: m.firstUnmetEdge(p)}}
 	case run == nil || p.oldBoot:
-		return down("is not running")
+		return down(health.ProcessNotRunning)
 	case run.State == Forked:
-		return down("is starting")
+		return down(health.ProcessStarting)
 	}
 	return p.runUp(run)
+}
+
+func (p *process) problem(kind health.ProblemKind) health.Problem {
+	return health.Problem{Kind: kind, Process: p.def.Name}
+}
+
+// exitedAtOnce reports whether a run, which may be nil, has succeeded within startupUptime although its
+// process must stay up. A server that only prints its usage does that, and never has a failed run. So does
+// a poller, whose file therefore has to specify min_duration.
+func (p *process) exitedAtOnce(run *Run) bool {
+	mustStayUp := p.def.StayUp && p.def.Daemon
+	return mustStayUp && run != nil && run.State == RunSuccess && !run.outlastedStartup()
+}
+
+// outlastedStartup reports whether the main process of an ended run has lived for startupUptime.
+func (r *Run) outlastedStartup() bool {
+	exited := r.Ended.Boot
+	if r.Lingered { // the run ended a second after its main process
+		exited -= int64(time.Second)
+	}
+	return r.Started != (Instant{}) && exited >= addDuration(r.Started.Boot, startupUptime)
 }
 
 // isGoingDown reports whether the live run is being stopped, or is about to be restarted.
@@ -57,16 +81,20 @@ func (p *process) isGoingDown(run *Run) bool {
 
 // runUp returns when a process is up whose live run has started and is not being stopped.
 func (p *process) runUp(run *Run) upCondition {
-	recovered := upCondition{at: addDuration(run.Started.Boot, RecoveryUptime), process: p.def.Name, problem: "was restarted after a failure"}
+	recovered := upCondition{at: addDuration(run.Started.Boot, RecoveryUptime), problem: p.problem(health.ProcessRecovering)}
+	exitedAtOnce := p.exitedAtOnce(p.lastEnded())
+	if exitedAtOnce {
+		recovered.problem.Kind = health.ProcessExitsAtOnce
+	}
 	switch {
 	case len(p.checks) > 0 && p.inCrashLoop():
 		return recovered.and(checksPass(p.def.Name, p.checks, run.Checks))
 	case len(p.checks) > 0:
 		return checksPass(p.def.Name, p.checks, run.Checks)
-	case p.lastRunFailed():
+	case p.lastRunFailed() || exitedAtOnce:
 		return recovered
 	}
-	return upCondition{at: addDuration(run.Started.Boot, startupUptime), process: p.def.Name, problem: "is starting"}
+	return upCondition{at: addDuration(run.Started.Boot, startupUptime), problem: p.problem(health.ProcessStarting)}
 }
 
 // ephemeralUp returns when an ephemeral process is up. One without checks always is, and so is one
@@ -82,14 +110,15 @@ func (p *process) ephemeralUp() upCondition {
 	case run == nil:
 		return checksPass(p.def.Name, p.checks, nil)
 	case run.Live() && run.beingStopped():
-		return upCondition{at: never, process: p.def.Name, problem: "is being stopped"}
+		return upCondition{at: never, problem: p.problem(health.ProcessStopping)}
 	}
 	return checksPass(p.def.Name, p.checks, run.Checks)
 }
 
 // mayBeDown reports whether the task can be ready and listed although a required process is not
-// up. That is so for three kinds of processes:
+// up. That is so for four kinds of processes:
 //
+//   - A trailing process that is still waiting for a predecessor to finish.
 //   - A one-shot process that has no retries left, if a successor waits for any exit of it. The
 //     task is written to continue after that failure.
 //   - A one-shot process that does not serve, is not held, and whose last run has not failed.
@@ -99,6 +128,8 @@ func (m *Machine) mayBeDown(p *process) bool {
 	switch {
 	case p.retired == RetiredFailed:
 		return p.role.oneShot && slices.ContainsFunc(p.out, func(e outEdge) bool { return e.when == task.WhenExit })
+	case p.role.trailing && m.awaitsExit(p):
+		return true
 	case p.def.Daemon || p.role.serves:
 		return false
 	case p.heldBy != "" || p.lastRunFailed():
@@ -109,7 +140,12 @@ func (m *Machine) mayBeDown(p *process) bool {
 	// Nothing marks the process as a server, so it may be meant to run only after the server has
 	// exited. The accepted cost is that a task with a plain worker after a migration is ready
 	// during the migration.
-	return p.live() == nil && p.def.MaxFailures > 0 && slices.ContainsFunc(p.in, func(e inEdge) bool {
+	return p.def.MaxFailures > 0 && m.awaitsExit(p)
+}
+
+// awaitsExit reports whether a process is not running, and waits for another one to finish.
+func (m *Machine) awaitsExit(p *process) bool {
+	return p.live() == nil && slices.ContainsFunc(p.in, func(e inEdge) bool {
 		return awaitsCompletion(e.when) && !m.procs[e.from].met.satisfies(e.when)
 	})
 }

@@ -16,7 +16,7 @@ import (
 // command and environment.
 
 // healthRole is how a process counts in the task's Health. It follows from the task and its ports,
-// and never changes. Both fields can be true, as for a migration that is given the server's port.
+// and never changes. Several fields can be true, as for a migration that is given the server's port.
 type healthRole struct {
 	// serves is true if the process has a check or uses a named port. The task is listed only
 	// while all such processes are up.
@@ -25,17 +25,26 @@ type healthRole struct {
 	// oneShot is true if the process is expected to finish while the task continues. The manual
 	// calls it a one-shot step. Its failures count in Health only once it has no retries left.
 	oneShot bool
+
+	// trailing is true if the process is taken to run only after the task's server has exited, so that
+	// it does not count while it waits. Only a task with task.IgnoreTrailingSteps has such processes.
+	trailing bool
+
+	// step says whether a deployment waits for the process to finish. That another process waits for the only
+	// user of a named port does not make it a step, because it is probably a server with a cleanup.
+	step task.StepKind
 }
 
 // assignRoles sets the role of every process. ports holds the numbers of the named ports, in
-// decimal. The first of these rules that applies decides whether a process is one-shot:
+// decimal, and announced has the announced ones. The first of these rules that applies decides
+// whether a process is one-shot:
 //
 //   - A daemon, or a process with a check, is not.
 //   - A process is one-shot if another waits for it to finish.
 //   - The only user of a named port is not, and neither is any process of a task that has at most
 //     one main process. A main process is a required one that no other waits for to finish.
 //   - Any other process is one-shot.
-func (m *Machine) assignRoles(ports map[string]bool) {
+func (m *Machine) assignRoles(ports, announced map[string]bool) {
 	used := make([][]string, len(m.procs))
 	users := make(map[string]int)
 	mainProcesses := 0
@@ -57,6 +66,7 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 		p := &m.procs[i]
 		ownsPort := slices.ContainsFunc(used[i], func(port string) bool { return users[port] == 1 })
 		p.role.serves = len(p.checks) > 0 || len(used[i]) > 0
+		p.role.step = m.task.StepKind(&p.def, p.completionAwaited() && !ownsPort)
 		switch {
 		case p.def.Daemon || len(p.checks) > 0:
 			p.role.oneShot = false
@@ -64,6 +74,44 @@ func (m *Machine) assignRoles(ports map[string]bool) {
 			p.role.oneShot = true
 		default:
 			p.role.oneShot = mainProcesses > 1 && !ownsPort
+		}
+	}
+	if m.task.Has(task.IgnoreTrailingSteps) {
+		m.markTrailingSteps(used, announced)
+	}
+}
+
+// markTrailingSteps sets healthRole.trailing. used has the ports of each process. A process is
+// trailing if it has no check, uses no announced port, and waits for the exit of a process that uses
+// a port which it does not use itself. The last condition keeps a server that follows a download or a
+// migration from being ignored.
+func (m *Machine) markTrailingSteps(used [][]string, announced map[string]bool) {
+	earlier := make([]map[string]bool, len(m.procs)) // the ports of the processes that each one waits for
+	var collect func(i int) map[string]bool
+	collect = func(i int) map[string]bool {
+		if earlier[i] != nil {
+			return earlier[i]
+		}
+		earlier[i] = make(map[string]bool)
+		for _, e := range m.procs[i].in {
+			if !awaitsCompletion(e.when) {
+				continue
+			}
+			maps.Copy(earlier[i], collect(e.from))
+			for _, port := range used[e.from] {
+				earlier[i][port] = true
+			}
+		}
+		return earlier[i]
+	}
+	for i := range m.procs {
+		p := &m.procs[i]
+		isAnnounced := slices.ContainsFunc(used[i], func(port string) bool { return announced[port] })
+		if isAnnounced || len(p.checks) > 0 {
+			continue
+		}
+		for port := range collect(i) {
+			p.role.trailing = p.role.trailing || !slices.Contains(used[i], port)
 		}
 	}
 }
@@ -118,6 +166,23 @@ func portNumbers(l *task.Launch) map[string]bool {
 	for _, ports := range []map[string]int{l.Ports, l.PortsInside()} {
 		for _, number := range ports {
 			numbers[strconv.Itoa(number)] = true
+		}
+	}
+	return numbers
+}
+
+// announcedPorts is like portNumbers for the primary port of the task's announcement, and the ports
+// in its port map.
+func announcedPorts(l *task.Launch) map[string]bool {
+	a := l.Task.Announce
+	if a == nil {
+		return nil
+	}
+	numbers := make(map[string]bool)
+	for _, ports := range []map[string]int{l.Ports, l.PortsInside()} {
+		numbers[strconv.Itoa(a.Target(a.PrimaryPort).Number(ports))] = true
+		for name := range a.PortMap {
+			numbers[strconv.Itoa(a.Target(task.Port(name)).Number(ports))] = true
 		}
 	}
 	return numbers

@@ -147,12 +147,48 @@ var healthCases = map[string]string{
 		started tick
 		=> ready listed`,
 
+	"a daemon that must stay up is down after an immediate exit, and in a crash loop after three": `
+		process worker daemon stay_up min_duration=1s
+		started worker
+		exit worker 0
+		=> worker ` + health.ProcessExitsAtOnce.Text() + `
+		next-deadline
+		started worker
+		exit worker 0
+		next-deadline
+		started worker
+		=> worker ` + health.ProcessExitsAtOnce.Text() + `
+		exit worker 0
+		=> loop=worker worker is in a crash loop
+		next-deadline
+		started worker
+		at 9s
+		=> ready listed`,
+
+	"a daemon that must stay up may exit after a second": `
+		process worker daemon stay_up
+		started worker
+		at 1s
+		exit worker 0
+		=> ready listed`,
+
 	"a daemon with a port is down between its runs": `
 		process web daemon cmdline=serve_31000
 		started web
 		at 2s
 		exit web 0
 		=> web is not running`,
+
+	"with await_steps, a step after the server delays readiness, but not listing": `
+		task await_steps
+		process web daemon cmdline=serve_31000
+		process smoke max_runtime=1m
+		started web
+		started smoke
+		at 2s
+		=> listed smoke is a step that has not finished
+		exit smoke 0
+		=> ready listed`,
 
 	"a step may succeed within its retries": `
 		process migrate max_failures=5 min_duration=1s cmdline=migrate_31001
@@ -285,7 +321,9 @@ func runCommand(t *testing.T, s *simulator, line string) {
 }
 
 // replayHealth returns the summary that a reader of the simulator's journal computes.
-func replayHealth(t *testing.T, s *simulator) health.Summary {
+func replayHealth(t *testing.T, s *simulator) health.Summary { return replay(t, s).Health().At(s.now) }
+
+func replay(t *testing.T, s *simulator) *Machine {
 	t.Helper()
 	m := NewForLaunch(&task.Launch{Task: s.task, Ports: map[string]int{"http": 31000, "db": 31001}})
 	for _, payload := range s.journal {
@@ -293,7 +331,7 @@ func replayHealth(t *testing.T, s *simulator) health.Summary {
 			t.Fatal(err)
 		}
 	}
-	return m.Health().At(s.now)
+	return m
 }
 
 func formatSummary(s health.Summary) string {

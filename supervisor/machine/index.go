@@ -40,7 +40,7 @@ func (m *Machine) indexEntry(p *process) indexEntry {
 	s := indexEntry{
 		live:       run != nil,
 		alive:      p.alive(),
-		unfinished: p.retired == "" && !p.def.Ephemeral,
+		unfinished: p.retired == "" && m.isAwaited(p),
 		failed:     p.retired == RetiredFailed,
 		eligible:   needsRun && p.unmet == 0 && !p.waitsForOrphans(),
 		notBefore:  p.notBefore,

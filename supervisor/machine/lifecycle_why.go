@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
@@ -20,7 +21,7 @@ func (m *Machine) StopReason(id task.RunID) string {
 	case m.TaskState != Active && m.Result != "":
 		reason = m.taskStopReason()
 	case run != nil && run.beingStopped():
-		reason = displayName(id.Process) + " was " + m.runStopReason(p, run)
+		reason = health.QuoteName(id.Process) + " was " + m.runStopReason(p, run)
 	}
 	return SanitizeLine(reason) // execve rejects an environment variable of more than 128 KiB
 }

@@ -3,6 +3,7 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
@@ -23,6 +24,10 @@ type Machine struct {
 	// plannedCalls are the lifecycle calls to make when the task ends, in order. Calls holds those
 	// that have been made.
 	plannedCalls []plannedCall
+
+	// awaitsEphemeralFinals is true if the task has task.RequireFinal, and no final process that is not
+	// ephemeral. See isAwaited.
+	awaitsEphemeralFinals bool
 
 	// index maps the name of a process to its index in procs.
 	index map[string]int
@@ -56,12 +61,9 @@ type Machine struct {
 	// permission. It is 0 if the job has no restart budget.
 	budgetTimeout task.Duration
 
-	// oneOff makes a lost run count as failed, so that its command is not simply repeated.
+	// oneOff makes a lost run count as failed, and keeps a shutdown from marking the task to be
+	// resumed, so that its command is not simply repeated.
 	oneOff bool
-
-	// unannouncedRetries holds the steps that are going to be retried, but that version 0.8 would
-	// consider finished; see steps.go. It is not stored, because a Snapshot shows them as waiting.
-	unannouncedRetries bitSet
 
 	// The remaining fields are the index, which is derived from the fields above and never stored;
 	// see index.go.
@@ -126,9 +128,11 @@ type head struct {
 	// kill.
 	StopDeadline int64 `json:"budget,omitempty"`
 
-	// Result is the terminal state that the task will have, or "" while it is ACTIVE. Nothing
-	// after the Cleaning record changes it, not even the failure of a final process.
-	Result TaskState `json:"result,omitempty"`
+	// Result is the terminal state that the task will have, or "" while it is ACTIVE. After
+	// the Cleaning record, only the Finished record can change it: from SUCCESS to FAILED, because of a
+	// final process (finals.go). That sets FinalFailed.
+	Result      TaskState `json:"result,omitempty"`
+	FinalFailed bool      `json:"final_failed,omitempty"`
 
 	// Reason is a sentence that explains Result. It is set with Result, and the Finished record
 	// may extend it. Its wording differs between versions; programs use FailureRule instead.
@@ -207,6 +211,10 @@ type head struct {
 	// ACTIVE task.
 	Detached StorageDetached `json:"detached,omitzero"`
 
+	// FailedWhileDetached is true if Detached was already Fatal when the task failed. A link can also be
+	// replaced while the task stops. Read it with FailureRule.
+	FailedWhileDetached bool `json:"failed_while_detached,omitempty"`
+
 	// LastFailure is the last failed run of a required process that ended while the task was
 	// ACTIVE, or the zero value. Health reports it.
 	LastFailure health.Failure `json:"last_failure,omitzero"`
@@ -223,6 +231,9 @@ type head struct {
 	// Undo explains why a deployment was undone and this task brought back, or is "". It is only
 	// displayed; see AfterUndo.
 	Undo string `json:"undo,omitempty"`
+
+	// UndoneTask is the ID of the task whose failure has caused that undo. It is "" if no task has failed.
+	UndoneTask string `json:"undone_task,omitempty"`
 
 	// Calls are the lifecycle calls that have begun, in the order of plannedCalls. Only the last
 	// one can be in progress.
@@ -247,8 +258,6 @@ func New(t task.Task) *Machine {
 		timeouts:     newTimers(n),
 		pendingStops: newBitSet(n),
 		alive:        newBitSet(n),
-
-		unannouncedRetries: newBitSet(n),
 	}
 	for i := range m.plans {
 		m.plans[i] = newPlan(n)
@@ -269,6 +278,7 @@ func New(t task.Task) *Machine {
 		m.index[def.Name] = i
 		m.planOf(&m.procs[i]).size++
 	}
+	m.awaitsEphemeralFinals = t.Has(task.RequireFinal) && !slices.ContainsFunc(t.Processes, isRequiredFinal)
 	var longest task.Duration
 	for i, stopTime := range t.StopTimes() {
 		m.procs[i].stopTime = stopTime
@@ -277,7 +287,7 @@ func New(t task.Task) *Machine {
 	m.plannedCalls = planCalls(&m.task, longest)
 	m.initChecks()
 	m.buildGraph(t.Edges())
-	m.assignRoles(nil)
+	m.assignRoles(nil, nil)
 	m.reindexAll()
 	return m
 }
@@ -289,7 +299,7 @@ func NewForLaunch(l *task.Launch) *Machine {
 	m.budgetTimeout = l.RestartBudgetTimeout
 	m.oneOff = l.OneOff
 	if len(l.Ports) > 0 {
-		m.assignRoles(portNumbers(l))
+		m.assignRoles(portNumbers(l), announcedPorts(l))
 	}
 	return m
 }

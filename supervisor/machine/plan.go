@@ -13,8 +13,8 @@ type plan struct {
 	live  int // live runs
 	alive int // processes that have a live run or orphans
 
-	// unfinished counts the processes that the plan waits for: those that are neither ephemeral
-	// nor retired. canProgress counts those of them for which process.canProgress is true.
+	// unfinished counts the processes that the plan waits for (isAwaited), and that are
+	// not retired. canProgress counts those of them for which process.canProgress is true.
 	unfinished  int
 	canProgress int
 
@@ -36,8 +36,7 @@ const (
 
 func newPlan(n int) plan { return plan{startable: newBitSet(n), delayed: newTimers(n)} }
 
-// complete reports whether all processes of the plan, other than ephemeral ones, are retired. Some
-// may have failed.
+// complete reports whether all processes that the plan waits for are retired. Some may have failed.
 func (pl *plan) complete() bool { return pl.unfinished == 0 }
 
 // stuck reports whether the plan is incomplete and cannot continue: every unfinished process waits

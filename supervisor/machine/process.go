@@ -44,6 +44,11 @@ type process struct {
 	// runs is the number of runs so far, and thus the number of the next one.
 	runs int
 
+	// undoRuns is how many of those were the first after an undo, and so were no restarts.
+	// awaitsUndoRun is true if the next run is one of them.
+	undoRuns      int
+	awaitsUndoRun bool
+
 	// failures is the number of failed runs that count toward max_failures. A success does not
 	// reset it; only revive and starting over do.
 	failures int
@@ -162,6 +167,10 @@ func (p *process) fork(at Instant) {
 	}
 	p.history = append(p.history, run)
 	p.runs++
+	if p.awaitsUndoRun {
+		p.undoRuns++
+		p.awaitsUndoRun = false
+	}
 	p.pruneHistory()
 }
 

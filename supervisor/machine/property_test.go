@@ -47,6 +47,7 @@ func drawTask(t *rapid.T) task.Task {
 	}
 	def.OOM = drawOne(t, "oom", task.OOMs)
 	def.DiskAction = drawOne(t, "disk_action", task.DiskActions)
+	def.Behaviors = drawOne(t, "behaviors", [][]task.Behavior{nil, {task.RequireFinal}})
 	if draw(t, "announce", 0, 2) == 0 {
 		def.Announce = &task.Announce{}
 	}

@@ -77,10 +77,11 @@ func (m *Machine) Rule() Rule {
 }
 
 // FirstFailedProcess returns the first process that has failed permanently, with its last run, which
-// points into the machine. The run is nil if there is none.
+// points into the machine. The run is nil if there is none. Final processes count only if they have
+// failed the task, and then no others do.
 func (m *Machine) FirstFailedProcess() (string, *Run) {
 	for i := range m.procs {
-		if p := &m.procs[i]; p.retired == RetiredFailed && !p.def.Final {
+		if p := &m.procs[i]; p.retired == RetiredFailed && p.def.Final == m.FinalFailed {
 			return p.def.Name, p.latest()
 		}
 	}

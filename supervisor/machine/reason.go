@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
@@ -73,7 +74,7 @@ func (m *Machine) describeFailed() string {
 		if p.retired != RetiredFailed || p.def.Final {
 			return ""
 		}
-		return displayName(p.def.Name) + " " + p.describeFinalFailure()
+		return health.QuoteName(p.def.Name) + " " + p.describeFinalFailure()
 	})
 }
 
@@ -114,7 +115,7 @@ func (m *Machine) describeStuck(pl *plan) string {
 		if m.planOf(p) != pl || !p.indexed.unfinished {
 			return ""
 		}
-		return fmt.Sprintf("%s is waiting %s", displayName(p.def.Name), strings.Join(m.unmetEdges(p), " and "))
+		return fmt.Sprintf("%s is waiting %s", health.QuoteName(p.def.Name), strings.Join(m.unmetEdges(p), " and "))
 	})
 }
 
@@ -147,7 +148,7 @@ func (m *Machine) unmetEdges(p *process) []string {
 			if len(parts) == maxListedNames {
 				return append(parts, "for other processes")
 			}
-			s := fmt.Sprintf("for %s %s, but %[1]s %[3]s", displayName(from.def.Name), describeWhen(e.when), from.describeState())
+			s := fmt.Sprintf("for %s %s, but %[1]s %[3]s", health.QuoteName(from.def.Name), describeWhen(e.when), from.describeState())
 			if run := from.live(); run != nil && e.when == task.WhenHealthy && from.describePendingChecks(run) != "" {
 				s += ": " + from.describePendingChecks(run)
 			}
@@ -204,7 +205,7 @@ func (r *Run) DescribeExit() string {
 	case r.State == RunLost:
 		s = "was lost"
 	case r.State == RunFailed && r.Exit == nil && r.Signal == 0:
-		if cause := r.StoppedFor(); cause == CauseNotReady || cause == CauseRuntime || cause == CauseHealth {
+		if r.StoppedFor().StopRule() != "" {
 			return "failed: " + r.Reason
 		}
 		s = "could not be started"
@@ -214,10 +215,15 @@ func (r *Run) DescribeExit() string {
 	if r.Reason != "" {
 		s += ": " + r.Reason
 	}
-	if r.OOM != nil {
-		s += ": " + r.OOM.describe()
+	return r.withOOM(s)
+}
+
+// withOOM appends the run's OOM kill, if any, to a description of its exit.
+func (r *Run) withOOM(description string) string {
+	if r.OOM == nil {
+		return description
 	}
-	return s
+	return description + ": " + r.OOM.describe()
 }
 
 // status describes the exit status that the kernel reported.
@@ -238,12 +244,4 @@ func signalName(n int) string {
 		return "SIG" + string(s)
 	}
 	return fmt.Sprintf("signal %d", n)
-}
-
-// displayName returns the name of a process for use in a sentence, quoted if necessary.
-func displayName(name string) string {
-	if strings.ContainsAny(name, " ;:,\"()\t") {
-		return task.Quote(name)
-	}
-	return name
 }

@@ -1,6 +1,9 @@
 package machine
 
-import "github.com/dewarhq/dewar/task"
+import (
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task"
+)
 
 // Instant is a point in time by two clocks. Deadlines use Boot, which never jumps but restarts
 // with the host. Wall is for display, and for comparisons that must survive a reboot, such as
@@ -102,9 +105,12 @@ type (
 	// time until the stop deadline; with 0, the task is cleared at once.
 	KillRequested struct {
 		Grace  task.Duration `json:"grace"`
-		Lose   bool          `json:"lose,omitempty"` // end as LOST rather than KILLED
-		By     string        `json:"by"`             // the requester: "uid 0 (root), dewar kill"
-		Reason string        `json:"reason,omitempty"`
+		Lose   bool          `json:"lose,omitempty"`   // end as LOST rather than KILLED
+		By     string        `json:"by"`               // the requester: "uid 0 (root), dewar kill"
+		Reason string        `json:"reason,omitempty"` // only displayed
+
+		// Cause is absent from the records of releases up to 0.15, so read it with Why.
+		Cause health.KillCause `json:"cause,omitzero"`
 
 		// Shutdown is true if the task is stopped because its host shuts down. Unless another kill
 		// is requested as well, the task starts over after the boot; see after_shutdown.go.
@@ -125,8 +131,8 @@ type (
 		Process string `json:"process"`
 		By      string `json:"by"`
 
-		// Retry is true if the record is not from a user, and only announces the retry of a step;
-		// see steps.go.
+		// Retry is true if the record is not from a user, and has no effect. Releases 0.9 to 0.15 wrote
+		// one before each retry of a step.
 		Retry bool `json:"retry,omitempty"`
 	}
 

@@ -21,7 +21,7 @@ func (r *reference) decide(now int64) []Record {
 	case StateCleaning:
 		switch {
 		case r.cleared:
-			return []Record{Finished{State: r.result}}
+			return []Record{Finished{State: r.finalResult()}}
 		case spent:
 			return []Record{Clearing{}}
 		case !slices.ContainsFunc(r.task.Processes, func(def task.Process) bool { return r.procs[def.Name].alive() }):
@@ -34,7 +34,7 @@ func (r *reference) decide(now int64) []Record {
 		case !r.swept || finished && !r.cleared:
 			return []Record{Clearing{}}
 		case finished:
-			return []Record{Finished{State: r.result}}
+			return []Record{Finished{State: r.finalResult()}}
 		}
 		return r.work(true, now)
 	}

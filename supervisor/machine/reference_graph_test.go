@@ -38,16 +38,33 @@ func (r *reference) each(final bool, f func(*refProcess)) {
 	}
 }
 
+// awaited reports whether the plan of p lasts until p is retired.
+func (r *reference) awaited(p *refProcess) bool {
+	onlyEphemeralFinals := true
+	r.each(true, func(other *refProcess) { onlyEphemeralFinals = onlyEphemeralFinals && other.def.Ephemeral })
+	return !p.def.Ephemeral || (p.def.Final && onlyEphemeralFinals && r.task.Has(task.RequireFinal))
+}
+
+// finalResult returns the state in which the task would finish now.
+func (r *reference) finalResult() TaskState {
+	finalsSucceeded := true
+	r.each(true, func(p *refProcess) { finalsSucceeded = finalsSucceeded && (p.def.Ephemeral || p.retired == "finished") })
+	if r.result == Success && r.task.Has(task.RequireFinal) && !finalsSucceeded {
+		return Failed
+	}
+	return r.result
+}
+
 func (r *reference) complete(final bool) bool {
 	complete := true
-	r.each(final, func(p *refProcess) { complete = complete && (p.def.Ephemeral || p.retired != "") })
+	r.each(final, func(p *refProcess) { complete = complete && (!r.awaited(p) || p.retired != "") })
 	return complete
 }
 
 func (r *reference) stuck(final bool) bool {
 	canProgress := false
 	r.each(final, func(p *refProcess) {
-		canProgress = canProgress || !p.def.Ephemeral && r.canProgress(p)
+		canProgress = canProgress || r.awaited(p) && r.canProgress(p)
 	})
 	return !canProgress && !r.complete(final)
 }

@@ -1,9 +1,11 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -33,6 +35,9 @@ func (m *Machine) HandleRequest(r Record) (Decision, error) {
 		if m.TaskState == "" || m.terminal() {
 			return Decision{}, m.notActiveError()
 		}
+		// Without a kind, the record would pass for an old one, whose reason is interpreted.
+		request.Cause.Kind = cmp.Or(request.Cause.Kind, health.KillOnRequest)
+		return Decision{Record: request}, nil
 	case ResizeRequested, PauseRequested, UnpauseRequested:
 		return m.handleSandboxRequest(r)
 	case Snoozed, Unsnoozed:
@@ -178,7 +183,6 @@ func (m *Machine) foldRequest(r Record) {
 			p.heldBy = "an unknown user"
 		}
 	}
-	m.unannouncedRetries.put(m.index[name], false)
 	m.propagateChange(m.index[name])
 }
 

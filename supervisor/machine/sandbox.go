@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -213,7 +214,7 @@ func (m *Machine) oomFailureReason() string {
 	if run == nil {
 		return "a process ran out of memory (oom: task)"
 	}
-	return fmt.Sprintf("%s %s (run %d, oom: task)", displayName(p.def.Name), run.DescribeExit(), run.Run)
+	return fmt.Sprintf("%s %s (run %d, oom: task)", health.QuoteName(p.def.Name), run.DescribeExit(), run.Run)
 }
 
 // String describes the OOM kill: "out of memory: process limit of 64MB reached".
@@ -236,7 +237,7 @@ func (o *OOM) DescribeVictim() string {
 	if o.Victim == "" {
 		return "another process of the task ran out of memory"
 	}
-	return displayName(o.Victim) + " ran out of memory"
+	return health.QuoteName(o.Victim) + " ran out of memory"
 }
 
 // describeLimit describes which limit was reached: "process limit of 64MB reached (peak 64MB)".

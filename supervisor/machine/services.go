@@ -14,15 +14,10 @@ func Services(t *task.Task) []int {
 // MainProcesses returns the indexes of a task's processes, except for ephemeral and final ones, and for
 // steps whose success or exit another process waits for.
 func MainProcesses(t *task.Task) []int {
-	isStep := make(map[string]bool)
-	for _, edge := range slices.Concat(t.Edges()...) {
-		if edge.When == task.WhenSuccess || edge.When == task.WhenExit {
-			isStep[edge.Process] = true
-		}
-	}
+	isAwaited := t.AwaitedProcesses()
 	var indexes []int
 	for i, p := range t.Processes {
-		if !p.Final && !p.Ephemeral && !isStep[p.Name] {
+		if !p.Final && !p.Ephemeral && !isAwaited[p.Name] {
 			indexes = append(indexes, i)
 		}
 	}

@@ -41,6 +41,12 @@ func (s *simulator) command(line string) string {
 		s.task.FinalizationWait = w.duration("finalization_wait", s.task.FinalizationWait)
 		s.task.OOM = task.OOM(w.options["oom"])
 		s.task.DiskAction = task.DiskAction(w.options["disk_action"])
+		if w.has("require_final") {
+			s.task.Behaviors = []task.Behavior{task.RequireFinal}
+		}
+		if w.has("await_steps") {
+			s.task.Behaviors = append(s.task.Behaviors, task.AwaitSteps)
+		}
 		s.task.Resources = w.optionalResources()
 		s.task.Lifecycle, s.task.Announce = w.lifecycle(), w.announce()
 	case "restart-budget":
@@ -89,7 +95,7 @@ func (s *simulator) event(w commandLine) {
 	case "start-at-boot":
 		s.replace(s.m.AfterBoot(s.instant()))
 	case "start-after-undo":
-		s.replace(s.m.AfterUndo(s.instant(), "undone"))
+		s.replace(s.m.AfterUndo(s.instant(), "undone", ""))
 	case "why":
 		s.printWhy(strings.Join(w.args, " "))
 		return

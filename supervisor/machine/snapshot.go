@@ -35,6 +35,8 @@ type (
 	SnapshotProcess struct {
 		Name           string     `json:"name"`
 		Runs           int        `json:"runs"`
+		UndoRuns       int        `json:"undo_runs,omitempty"`
+		AwaitsUndoRun  bool       `json:"awaits_undo_run,omitempty"`
 		Failures       int        `json:"failures,omitempty"`
 		FailedRuns     int        `json:"failed,omitempty"`
 		Exhausted      int        `json:"exhausted,omitempty"`
@@ -150,6 +152,8 @@ func (p *process) snapshot() (SnapshotProcess, int) {
 	s := SnapshotProcess{
 		Name:           p.def.Name,
 		Runs:           p.runs,
+		UndoRuns:       p.undoRuns,
+		AwaitsUndoRun:  p.awaitsUndoRun,
 		Failures:       p.failures,
 		FailedRuns:     p.failedRuns,
 		Retired:        p.retired,
@@ -277,6 +281,8 @@ func (m *Machine) restoreProcesses(procs []SnapshotProcess) {
 	for _, s := range procs {
 		p := &m.procs[m.index[s.Name]]
 		p.runs = s.Runs
+		p.undoRuns = s.UndoRuns
+		p.awaitsUndoRun = s.AwaitsUndoRun
 		p.failures = s.Failures
 		p.failedRuns = s.FailedRuns
 		p.retired = s.Retired

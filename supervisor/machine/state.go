@@ -25,11 +25,16 @@ type State struct {
 	Disk         *DiskExceeded       `json:"disk,omitempty"`     // set if it has exceeded its disk limit
 	Unkillable   []UnkillableProcess `json:"undead,omitempty"`   // processes that were killed but have not exited
 
+	ResultDependsOnFinals bool `json:"-"`                      // see the method of Machine
+	FinalFailed           bool `json:"final_failed,omitempty"` // Result is FAILED only because of a final process
+
 	StorageWait string `json:"storage_wait,omitempty"` // why the task does not have one of its volumes yet
 	Detached    string `json:"detached,omitempty"`     // how the link to a volume was replaced
 
-	// Undo explains the undo of a deployment that has brought the task back.
-	Undo string `json:"undo,omitempty"`
+	// Undo explains the undo of a deployment that has brought the task back. UndoneTask is the ID of
+	// the task whose failure has caused it, if any.
+	Undo       string `json:"undo,omitempty"`
+	UndoneTask string `json:"undone_task,omitempty"`
 
 	Checks    []CheckState      `json:"checks,omitempty"`  // the task-level checks, even without a result
 	Snoozes   []Snooze          `json:"snoozes,omitempty"` // those that have not ended
@@ -43,6 +48,8 @@ type State struct {
 
 	// Resized are the limits that users have changed, by process; "" is for the task's.
 	Resized map[string]task.Resources `json:"resized,omitempty"`
+
+	Watch Watch `json:"-"` // for a deployment on a host
 
 	Records   uint64         `json:"records"` // records written so far, including those that were compacted
 	Counts    Counts         `json:"counts"`
@@ -92,12 +99,16 @@ type ProcessState struct {
 	Tolerable  bool  `json:"tolerable,omitempty"`   // it has not finished, and will be Tolerated if it keeps failing
 	RetryUntil int64 `json:"retry_until,omitempty"` // boot time until which it is retried; see StepRule
 
+	UndoRuns int `json:"-"` // runs that were the first after an undo
 	OOMKills int `json:"-"` // recorded for all runs so far, including those that History no longer has
 
 	Streak  Streak       `json:"streak,omitzero"`
 	Checks  []CheckState `json:"checks,omitempty"`  // all checks of the process, with their state in the live or the last run
 	History []Run        `json:"history,omitempty"` // the runs that are kept, the live one last
 }
+
+// Restarts returns the number of runs, except for the first one, and the first after each undo.
+func (p *ProcessState) Restarts() int { return max(0, p.Runs-1-p.UndoRuns) }
 
 // Last returns the latest run, live or not; nil if there was none.
 func (p *ProcessState) Last() *Run {

@@ -24,9 +24,8 @@ import (
 // Either rule ends when the step succeeds. Until then, TolerateStep also applies each time the
 // task starts over.
 //
-// Version 0.8 tolerates the first failure, and the two versions must read each other's journals. So
-// only an Ended record with MayRetry leads to a retry, and each retry is announced by a
-// StartRequested record, which makes 0.8 revive the step that it has just retired.
+// Only an Ended record with MayRetry leads to a retry under TolerateStep. In the journals of 0.8,
+// which lack that field, the first failure retires the step.
 
 // StepRule is the rule for the failures of a step that runs again. If it is empty, max_failures applies.
 type StepRule string
@@ -88,7 +87,6 @@ func (m *Machine) applyStepRule(p *process, run *Run, mayRetry bool) bool {
 	}
 	if mayRetry && p.retryAfterUndo(run) {
 		p.failures++
-		m.unannouncedRetries.put(m.index[p.def.Name], true)
 		return true
 	}
 	p.retryUntil = 0
@@ -109,14 +107,6 @@ func (p *process) retryAfterUndo(run *Run) bool {
 		p.retryUntil = addDuration(run.Ended.Boot, StepRetryTime)
 	}
 	return p.notBefore <= p.retryUntil
-}
-
-// appendRetryAnnouncements adds a record for each step in unannouncedRetries.
-func (m *Machine) appendRetryAnnouncements(d []Decision) []Decision {
-	for i := m.unannouncedRetries.next(0); i >= 0; i = m.unannouncedRetries.next(i + 1) {
-		d = append(d, Decision{Record: StartRequested{Process: m.procs[i].def.Name, By: "the supervisor", Retry: true}})
-	}
-	return d
 }
 
 // retryAfterBoot schedules the next run after a failure under RetryStep. It returns false, and

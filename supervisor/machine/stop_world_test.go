@@ -1,10 +1,8 @@
 package machine
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +12,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// TestStopsAcrossVersions also compiles this file with version 0.8.
+// The journals of TestStopsOfOldRelease belong to the worlds of their seeds, so a seed must keep its world.
 
 // stopWorld runs a random task until it has finished. The graph, the behavior of the processes and
 // the users' requests all follow from a seed, so the world can continue from any part of a journal.
@@ -291,64 +289,4 @@ func (w *stopWorld) probe(check ActiveCheck) {
 		delete(w.buffered, check.CheckID)
 		w.write(r)
 	}
-}
-
-// stopHistory is what two versions exchange about a finished stopWorld.
-type stopHistory struct {
-	Seed    uint64
-	Journal []string
-	Results []string // of the task and of every run
-}
-
-func (w *stopWorld) history() stopHistory {
-	s := w.m.State()
-	h := stopHistory{Seed: w.seed, Journal: w.payloads(), Results: []string{fmt.Sprintln(s.State, s.Reason)}}
-	for _, p := range s.Processes {
-		h.Results = append(h.Results, fmt.Sprintln(p.Name, p.Retired, p.Failures))
-		for _, run := range p.History {
-			h.Results = append(h.Results, fmt.Sprintln(run.Run, run.State, run.Reason, run.StoppedFor()))
-		}
-	}
-	return h
-}
-
-// checkHistories takes the encoded histories of another version. This version must find the same
-// results in each journal, and must be able to take over in the middle of each stop.
-func checkHistories(t *testing.T, encoded []byte) []stopHistory {
-	var histories []stopHistory
-	if err := json.Unmarshal(encoded, &histories); err != nil {
-		t.Fatal(err)
-	}
-	for _, h := range histories {
-		whole := newStopWorld(t, h.Seed).run(h.Journal)
-		if got := whole.history().Results; !slices.Equal(got, h.Results) {
-			whole.fatalf("got the results\n%s\nwant\n%s", got, h.Results)
-		}
-		for i, e := range whole.journal {
-			stop, ok := e.Record.(Stopping)
-			if !ok {
-				continue
-			}
-			w := newStopWorld(t, h.Seed).run(h.Journal[:i+1])
-			got, _ := w.m.Run(stop.RunID)
-			want, _ := whole.m.Run(stop.RunID)
-			if got.State != want.State {
-				w.fatalf("after a takeover at record %d, %s is %s, want %s", e.Seq, stop.RunID, got.State, want.State)
-			}
-		}
-	}
-	return histories
-}
-
-// encodeHistories returns this version's histories for the seeds below n.
-func encodeHistories(t *testing.T, n int) []byte {
-	var histories []stopHistory
-	for seed := range uint64(n) {
-		histories = append(histories, newStopWorld(t, seed).run(nil).history())
-	}
-	encoded, err := json.Marshal(histories)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return encoded
 }

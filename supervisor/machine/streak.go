@@ -94,27 +94,23 @@ func (r *Run) lifetime() int64 { return r.Ended.Wall - r.Forked.Wall }
 // failed run. It must be told apart from a periodic daemon, whose short successful runs are
 // normal.
 //
-// The run must have been short, and must not have sent READY=1. If the process has checks, it must
-// not have passed them. If it has none, it must use a named port, must have left processes behind
-// (Lingered, or orphans without leave: true), and its main process must have exited within
-// startupUptime.
+// Unless the run has exitedAtOnce, it must have been short, and
+// must not have sent READY=1. If the process has checks, it must not have passed them. If it has
+// none, it must use a named port, must have left processes behind (Lingered, or orphans without
+// leave: true), and its main process must have exited within startupUptime.
 func (p *process) exitedPrematurely(run *Run) bool {
 	switch {
 	case run.State != RunSuccess || !p.def.Daemon:
 		return false
+	case p.exitedAtOnce(run):
+		return true
 	case run.Ready != (Instant{}) || run.lifetime() >= minRecoveryTime:
 		return false
 	case len(p.checks) > 0:
 		return !p.everPassedChecks(run)
 	}
-	exited := run.Ended.Boot
-	// A run that lingered ended a second after its main process.
-	if run.Lingered {
-		exited -= int64(time.Second)
-	}
-	wasUp := run.Started != (Instant{}) && exited >= addDuration(run.Started.Boot, startupUptime)
 	leftProcesses := run.Lingered || (run.Orphans > 0 && !p.def.Leave) // a periodic client of the port leaves none
-	return p.role.serves && leftProcesses && !wasUp
+	return p.role.serves && leftProcesses && !run.outlastedStartup()
 }
 
 // beganOutage reports whether a run is the origin of the current streak.

@@ -207,7 +207,8 @@ func (m *Machine) validateTransition(r Record) error {
 		}
 		return m.requireNoLiveRuns()
 	case Finished:
-		if !m.Empty || m.Clearing || r.State != m.Result {
+		isResult := r.State == m.Result || (m.Result == Success && r.State == Failed)
+		if !m.Empty || m.Clearing || !isResult {
 			return fmt.Errorf("the task's result is %s, and the task must be cleared after its last start", task.Quote(string(m.Result)))
 		}
 		return m.requireNoLiveRuns()

@@ -38,9 +38,13 @@ func (m *Machine) State() State {
 		StorageWait:  m.StorageWait,
 		Detached:     m.Detached.Reason,
 		Undo:         m.Undo,
+		UndoneTask:   m.undoneTask(),
 		Permission:   m.budget().view(),
 		Processes:    make([]ProcessState, 0, len(m.procs)),
 	}
+	s.ResultDependsOnFinals = m.ResultDependsOnFinals()
+	s.FinalFailed = m.FinalFailed
+	s.Watch = m.watch()
 	blockers := [2]string{m.startBlocker(&m.plans[ordinary]), m.startBlocker(&m.plans[final])}
 	for i := range m.procs {
 		p := m.view(&m.procs[i], blockers)
@@ -86,6 +90,7 @@ func (m *Machine) view(p *process, blockers [2]string) ProcessState {
 		HeldBy:         p.heldBy,
 		RestartPending: p.restartAfterEnd,
 		Runs:           p.runs,
+		UndoRuns:       p.undoRuns,
 		Failures:       p.failures,
 		Failed:         p.failedRuns,
 		Streak:         p.streak,

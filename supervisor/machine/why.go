@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -26,7 +27,7 @@ func (m *Machine) Why(now Instant) []string {
 			continue
 		}
 		if run := p.lastEnded(); run != nil {
-			x.addf("run %d of %s %s", run.Run, displayName(p.def.Name), run.DescribeExit())
+			x.addf("run %d of %s %s", run.Run, health.QuoteName(p.def.Name), run.DescribeExit())
 			for _, phrase := range run.QuoteOutput() {
 				x.addf("%s", phrase)
 			}
@@ -81,10 +82,10 @@ func (x *explainer) explainLiveRuns() {
 	for i := range x.m.procs {
 		p := &x.m.procs[i]
 		if run := p.live(); run != nil {
-			x.addf("run %d of %s is running%s", run.Run, displayName(p.def.Name), x.describeStop(p, run))
+			x.addf("run %d of %s is running%s", run.Run, health.QuoteName(p.def.Name), x.describeStop(p, run))
 		}
 		for _, left := range p.orphaned {
-			x.addf("run %d of %s has %s", left.Run, displayName(p.def.Name), text.Count(left.Orphans, "leftover process"))
+			x.addf("run %d of %s has %s", left.Run, health.QuoteName(p.def.Name), text.Count(left.Orphans, "leftover process"))
 		}
 	}
 }
@@ -128,7 +129,7 @@ func (x *explainer) describeLiveSuccessors(p *process) string {
 		}
 		seen[e.to] = true
 		if to.alive() {
-			names = append(names, displayName(to.def.Name))
+			names = append(names, health.QuoteName(to.def.Name))
 		}
 		todo = append(todo, to.out...)
 	}

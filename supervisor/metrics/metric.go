@@ -72,6 +72,9 @@ var (
 	CertificateError  = gauge("observer_certificate_error", "1 if the certificate files are invalid. The log has the reason.")
 )
 
+// LaunchTime orders the tasks of a name. A task on Mesos has none, because its successor may be on another host.
+var LaunchTime = gauge("task_launch_timestamp_seconds", "When the task was launched or started again. A name refers to its latest task. kind is service or batch. Only from the observer, and not for tasks on Mesos.", "task", "name", "kind")
+
 // The volumes of active tasks. Only the observer reports them.
 var (
 	VolumeUsed = gauge("volume_used_bytes", "Disk usage of the volume when it was last measured. Only from the observer.", "task", "storage")
@@ -90,7 +93,7 @@ var (
 // All returns every metric, in the order in which they are written.
 func All() []*Metric {
 	return []*Metric{
-		Tasks, taskInfo, taskState, taskReady, taskListed, taskRestarts, Trouble,
+		Tasks, taskInfo, taskState, LaunchTime, taskReady, taskListed, taskRestarts, Trouble,
 		processUp, processCrashLoop, processRuns, processFailures, processEvidence,
 		checkResults, checkMissed, checkHealthy, checkLatency, checkSnoozed,
 		cpu, throttled, periods, throttledPeriods, memory, unreclaimable, memoryLimit, oomKills, pids, pidsLimit, openFiles, openFilesLimit, disk, diskTrimmable, diskLimit,

@@ -32,7 +32,11 @@ func parseAurora(name string, data []byte, places []Origin, l limits) (*File, er
 	if len(data) > MaxSize {
 		return nil, f.fileError(Errors{tooLargeError("JSON", MaxSize)})
 	}
-	f.source = string(data)
+	source, invalid := decodeText(data)
+	if invalid != nil {
+		return nil, f.fileError(Errors{*invalid})
+	}
+	f.source = source
 	top, errs, isJSON := fromJSON(f.source, l)
 	if !isJSON {
 		errs = Errors{jsonSyntaxError(f.source)}

@@ -2,7 +2,6 @@ package file
 
 import (
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,15 +29,17 @@ type decoder struct {
 	bindings       task.Bindings
 	namesOnly      bool // the caller ignores errors, so decoding continues however many there are
 	handwritten    bool // see File.isHandwritten
+	isAurora       bool // see File.IsAurora
 	source         *source
 	budget         budget
-	dir            string // of the file
+	resolvePath    func(path string) string
 	readFile       func(path string) ([]byte, error)
 	stat           func(path string) (fs.FileInfo, error)
 	lookupEnv      func(name string) (string, bool)
 	envFiles       map[string]*envFileContents // by path, as written
 	fileContents   map[*node]fileContent       // by item of files, and by fileContent.text
 	taskEnv        map[int]map[string]string   // by entry: the task's env and env_file
+	envFileNames   map[int]map[string]bool     // by entry: the variables from an env_file
 	localArtifacts map[int]map[int]string      // by entry: Entry.ArtifactSources
 	warnings       map[int]Errors              // by entry
 	path           task.Path
@@ -56,16 +57,18 @@ func newDecoder(f *File, mode decodeMode, bindings task.Bindings) *decoder {
 	return &decoder{
 		mode:           mode,
 		bindings:       f.withDefaults(bindings),
+		isAurora:       f.isAurora,
 		handwritten:    f.isHandwritten(),
 		source:         newSource(f.source),
 		budget:         budget{limits: f.limits},
-		dir:            filepath.Dir(f.Name),
+		resolvePath:    f.ResolvePath,
 		readFile:       f.ReadFile,
 		stat:           f.Stat,
 		lookupEnv:      f.LookupEnv,
 		envFiles:       make(map[string]*envFileContents),
 		fileContents:   make(map[*node]fileContent),
 		taskEnv:        make(map[int]map[string]string),
+		envFileNames:   make(map[int]map[string]bool),
 		localArtifacts: make(map[int]map[int]string),
 		warnings:       make(map[int]Errors),
 		unbound:        make(map[int][]unboundVariable),
@@ -168,7 +171,7 @@ func (d *decoder) subject() string {
 // scalar, or if it needs a variable that only a launch binds.
 func (d *decoder) text(n *node, expected string) (text string, ok bool) {
 	if n.kind != scalar {
-		d.fail(n.pos, "%s must be %s, not %s", d.subject(), expected, n.kind)
+		d.fail(n.pos, "%s must be %s, not %s%s", d.subject(), expected, n.kind, trailingColonHint(n))
 		return "", false
 	}
 	if !d.spend(n, 1+strings.Count(n.text, "{{"), len(n.text)) {

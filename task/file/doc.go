@@ -1,6 +1,6 @@
 // Package file reads the task and job files that users write.
 //
-// The package is stable: later releases of Dewar keep its import path and exported names.
+// The package is public: a change to its exported names requires an upgrade step in the changelog.
 //
 // Its input is text in YAML or JSON. Its output is tasks with templates expanded and
 // defaults filled in, and warnings; or the errors (up to 100), each as file:line:col:
@@ -24,11 +24,8 @@
 // One check cannot be made on a Task, because its templates are already bound: each
 // port that a check or a call connects to must be given to a process (decoder.checkPorts).
 //
-// Text may be in any encoding of YAML. Text that is valid JSON is read as JSON;
-// everything else is read as YAML, of which maps, lists, scalars, comments, anchors,
-// aliases and merge keys (<<) are supported. Tags, directives, keys marked by ? and a
-// second document are rejected, except ? inside brackets and braces. The library's lexer
-// reads block style, and yaml_flow.go reads flow style.
+// Text that is valid JSON is read as JSON, and everything else as YAML, by go.yaml.in/yaml.
+// Anchors, aliases and merge keys (<<) are supported; tags and a second document are rejected.
 // A scalar takes the type of its field, quoted or not: "3" is a number
 // where a number is expected, 1.10 is the text "1.10" where text is. A field without a
 // value is an error.
@@ -36,8 +33,8 @@
 // Size, depth and counts are limited, also after aliases, templates and env files are
 // expanded (limits.go). Within the limits, time and memory are linear in the expanded size.
 //
-// The package is separate from task so that the supervisor, which reads only files
-// that Dewar wrote, does not link the YAML library.
+// The package is separate from task so that the supervisor, which reads only tasks
+// that Dewar wrote, does not link it.
 //
 // It reads no file itself (File.ReadFile, File.Stat), no environment variables (File.LookupEnv),
 // and supports no includes.

@@ -8,12 +8,14 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Entry is one task of a file.
+// Entry is one task of a file. Where a default has changed since the last release, it has the old one;
+// see WithNewDefaults.
 type Entry struct {
 	Job   *task.Job // nil if the task was written without one
 	Task  task.Task
 	Ports []string // sorted names of the ports that a launch has to allocate; excludes the fixed ones in Task.Ports
 
+	Aurora  bool // the file is Aurora's or Thermos's, or the job follows Aurora's conventions
 	Unnamed bool // the task has no name in the file, so Task.Name is its first process's name
 
 	// NeedsSandbox is true if the task uses task.SandboxVariable, and neither the bindings nor the
@@ -23,6 +25,10 @@ type Entry struct {
 	// ArtifactSources holds the absolute path of each local artifact, by its index in
 	// Task.Artifacts. The URL of such an artifact is only a label. A job has none.
 	ArtifactSources map[int]string
+
+	Omitted map[string]bool // see task.Job.Omitted
+
+	EnvFileNames []string // see task.Job.EnvFileNames
 }
 
 // Name returns the name by which the entry is selected: the job's, or else the task's.
@@ -52,9 +58,6 @@ type Contents struct {
 	Warnings  []Error  // sorted by position
 
 	ExplicitWatch []*task.Job // the jobs that specify update_config.watch, instead of leaving it to its default
-
-	ExplicitMinDuration  bool     // a process of one of the entries specifies min_duration
-	MinDurationProcesses []string // the names of those processes
 
 	Defaults []string // the variables whose value is the file's default
 }
@@ -194,6 +197,7 @@ func (d *decoder) entry(job *task.Job, t task.Task, index int) Entry {
 	t.FillIn()
 	shareEnvWithCheck(t.Check, d.taskEnv[index])
 	e := Entry{Job: job, Task: t, Unnamed: unnamed, ArtifactSources: d.localArtifacts[index]}
+	e.Aurora = d.isAurora || (job != nil && job.IsAurora())
 	e.NeedsSandbox = d.pending[index][task.SandboxVariable]
 	if job != nil {
 		job.Task = t
@@ -245,6 +249,7 @@ func (d *decoder) report(top *node, prefix task.Path, problems task.Problems) {
 		}
 		if len(path) > 0 {
 			p.Sentence += megabytesHint(fmt.Sprint(path[len(path)-1]), top.follow(path).text)
+			p.Sentence += missingSpaceHint(top.follow(path), "process")
 		}
 		d.errs.add(top.positionOf(path), "%s", p.Sentence)
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"path/filepath"
-	"strings"
+	"slices"
 
+	textutil "github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -78,7 +78,7 @@ func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) 
 		}
 		vars, err := d.parseEnvFile(f, scope)
 		if err != nil && (f.required || !errors.Is(err, fs.ErrNotExist)) {
-			d.descend("env_file", func() { d.fail(f.node.pos, "env_file: %s", err) })
+			d.descend("env_file", func() { d.fail(f.node.pos, "env_file: %s%s", err, missingSpaceHint(f.node, "path")) })
 		}
 		if d.spendEnv(f.node, vars) {
 			maps.Copy(merged, vars)
@@ -87,6 +87,7 @@ func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) 
 	if len(merged) == 0 {
 		return env
 	}
+	d.addEnvFileNames(merged)
 	if d.mode == jobsMode {
 		for name, value := range merged {
 			merged[name] = escapeUnmarked(value)
@@ -94,6 +95,38 @@ func (d *decoder) withEnvFiles(files []envFile, env, taskEnv map[string]string) 
 	}
 	maps.Copy(merged, env)
 	return merged
+}
+
+// envFileNamesField is the field of a request to a scheduler that holds task.Job.EnvFileNames.
+const envFileNamesField = "x-dewar-env-file-names"
+
+func (d *decoder) addEnvFileNames(vars map[string]string) {
+	entry := d.currentEntry()
+	if d.envFileNames[entry] == nil {
+		d.envFileNames[entry] = make(map[string]bool, len(vars))
+	}
+	for name := range vars {
+		d.envFileNames[entry][name] = true
+	}
+}
+
+// recordEnvFileNames notes which variables of an entry are from an env_file. In a request to a
+// scheduler, the client has read those files, so the names are unknown unless it lists them.
+func (f *File) recordEnvFileNames(e *Entry, read map[string]bool) {
+	isListed := f.envFileNames != nil && f.envFileNames.kind == list
+	if f.ReadFile == nil && !isListed {
+		return
+	}
+	e.EnvFileNames = slices.AppendSeq([]string{}, maps.Keys(read))
+	slices.Sort(e.EnvFileNames)
+	if isListed {
+		for _, item := range f.envFileNames.items {
+			e.EnvFileNames = append(e.EnvFileNames, item.text)
+		}
+	}
+	if e.Job != nil {
+		e.Job.EnvFileNames = e.EnvFileNames
+	}
 }
 
 // spendEnv charges a copy of env to the budget, and reports whether it is within the limits.
@@ -111,10 +144,7 @@ func (d *decoder) parseEnvFile(f envFile, scope dotenvScope) (map[string]string,
 	if d.readFile == nil {
 		return nil, fmt.Errorf("cannot read %s in this context: put its variables in env", task.Quote(f.path))
 	}
-	path := f.path
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(d.dir, path)
-	}
+	path := d.resolvePath(f.path)
 	contents := d.envFiles[f.path]
 	if contents == nil {
 		contents = &envFileContents{}
@@ -143,7 +173,6 @@ func (d *decoder) warnOnce(pos position, message string) {
 	d.warn(pos, "%s", message)
 }
 
-// readEnvText returns the text of a file, without a byte-order mark and with LF for CRLF.
 func (d *decoder) readEnvText(path string) (string, error) {
 	data, err := d.readFile(path)
 	if err != nil {
@@ -152,15 +181,9 @@ func (d *decoder) readEnvText(path string) (string, error) {
 	if len(data) > MaxEnvFileSize {
 		return "", fmt.Errorf("%s is too large (limit %d MiB)", path, MaxEnvFileSize>>20)
 	}
-	text, invalid := decodeText(data)
-	if invalid != nil {
-		text = strings.TrimPrefix(string(data), "\ufeff") // comments may be in any 8-bit encoding
-		if strings.Contains(text, "\x00") {
-			return "", fmt.Errorf("line %d of %s is not valid text: save the file as UTF-8", invalid.Line, path)
-		}
+	decoded, err := textutil.Decode(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	if !strings.Contains(text, "\n") {
-		return strings.ReplaceAll(text, "\r", "\n"), nil
-	}
-	return strings.ReplaceAll(text, "\r\n", "\n"), nil
+	return decoded, nil
 }

@@ -3,7 +3,6 @@ package file
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -13,7 +12,7 @@ import (
 func parseLiteralEnv(path, text string, warn func(line int, message string)) (map[string]string, error) {
 	env := make(map[string]string)
 	hint := ""
-	for i, line := range splitEnvLines(text) {
+	for i, line := range strings.Split(text, "\n") {
 		name, written, ok := cutAssignment(line)
 		if !ok {
 			return nil, fmt.Errorf("line %d of %s is not NAME=value%s", i+1, path, hint)
@@ -33,27 +32,11 @@ func parseLiteralEnv(path, text string, warn func(line int, message string)) (ma
 	return env, nil
 }
 
-// splitEnvLines splits text at each LF, and also at each CR unless it is in the middle of a value.
-func splitEnvLines(text string) (lines []string) {
-	invalid := func(line string) bool {
-		_, _, ok := cutAssignment(line)
-		return !ok
-	}
-	for line := range strings.SplitSeq(text, "\n") {
-		parts := strings.Split(strings.TrimSpace(line), "\r")
-		if len(parts) > 1 && slices.ContainsFunc(parts, invalid) {
-			parts = []string{line}
-		}
-		lines = append(lines, parts...)
-	}
-	return lines
-}
-
 var exportRE = regexp.MustCompile(`^export[ \t]+`)
 
 // cutAssignment splits a line at its first =. The name is empty for an empty line or a comment.
 func cutAssignment(line string) (name, value string, ok bool) {
-	line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff")) // concatenated files have several marks
+	line = strings.TrimPrefix(strings.TrimSpace(line), "\ufeff") // from a file appended to one that ends with spaces
 	if line == "" || line[0] == '#' {
 		return "", "", true
 	}

@@ -42,7 +42,6 @@ var artifactKind = kind[artifactSpec]{
 	decode: func(d *decoder, n *node, a *artifactSpec) {
 		failures := d.failures
 		artifactFields.decode(d, n, a)
-		n = n.asPair()
 		if n.kind != object || n.field("url") != nil {
 			return
 		}
@@ -76,10 +75,7 @@ func (a *artifactSpec) resolveSource(d *decoder) (err error) {
 	case strings.Contains(a.source, "://"):
 		return errors.New("expected a local path; for a download, use url")
 	}
-	if !filepath.IsAbs(a.source) {
-		a.source = filepath.Join(d.dir, a.source)
-	}
-	a.source, err = filepath.Abs(a.source)
+	a.source, err = filepath.Abs(d.resolvePath(a.source))
 	a.URL = sourceurl.FromPath(a.source)
 	return err
 }

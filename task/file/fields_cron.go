@@ -18,7 +18,7 @@ var cronFields = []row[job]{
 		return text, err
 	}), func(j *job) *string { return &j.CronTimezone }, "Time zone of cron_schedule. Default: UTC."),
 	field("cron_collision_policy", collision, func(j *job) *task.Collision { return &j.CronCollision },
-		"Action when the job is due while its previous run is active. kill: stop that run first. skip: skip the new run. queue: start it afterward; at most one is queued. Default: kill."),
+		"Action when the job is due while its previous run is active. kill: stop that run first. skip: skip the new run. queue: start it afterward; at most one is queued. In a job for Aurora, the default is kill. Default: queue."),
 	field("misfire", choice(task.Misfires), func(j *job) *task.Misfire { return &j.Misfire },
 		"Action when the job was due while the scheduler had no leader. once: run once, late, however many runs were missed. skip: wait for the next scheduled time. Default: once."),
 }

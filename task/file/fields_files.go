@@ -3,7 +3,6 @@ package file
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"unicode/utf8"
@@ -55,7 +54,7 @@ var fileKind = kind[task.File]{
 		failures := d.failures
 		fileFields.decode(d, n, &f)
 		if d.failures == failures && !d.stopped() {
-			f.decodeContent(d, n.asPair())
+			f.decodeContent(d, n)
 		}
 		*to = f.File
 	},
@@ -112,10 +111,7 @@ func (f *fileSpec) readSource(d *decoder, n *node) bool {
 		}
 		return false
 	}
-	path := f.source
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(d.dir, path)
-	}
+	path := d.resolvePath(f.source)
 	switch data, err := d.readFile(path); {
 	case errors.Is(err, syscall.EISDIR):
 		d.fail(n.pos, "source: %s is a directory: list its files, or ship an archive of it in artifacts", path)

@@ -33,7 +33,7 @@ var checks = structure[task.Check]{
 
 var httpChecks = structure[task.HTTPCheck]{
 	name:     "an http check",
-	doc:      "One HTTP request on a new connection. Redirects are not followed.",
+	doc:      "One HTTP request on a new connection. A check follows up to ten redirects that stay on the same server; a hook follows none.",
 	defaults: task.DefaultHTTP,
 	rows:     httpRows,
 }
@@ -49,7 +49,7 @@ var httpRows = []row[task.HTTPCheck]{
 	field("method", text, func(h *task.HTTPCheck) *string { return &h.Method }, "Request method."),
 	field("headers", mapOf(text), func(h *task.HTTPCheck) *map[string]string { return &h.Headers }, "Request headers. Host is normally the host and port of the check, such as localhost:8080; set it if the server accepts only its own domain."),
 	field("expected_response", text, func(h *task.HTTPCheck) *string { return &h.Expect }, `Expected response body, ignoring case and surrounding white space. "": any body. Default: any body with path or in a hook; otherwise ok.`),
-	field("expected_response_code", integer(0), func(h *task.HTTPCheck) *int { return &h.Code }, "Expected status code. 0: any status below 400, so a redirect passes."),
+	field("expected_response_code", integer(0), func(h *task.HTTPCheck) *int { return &h.Code }, "Expected status code. 0: any status below 400. With a 3xx status, no redirect is followed."),
 	field("tls", optional(tlsConfigs.kind()), func(h *task.HTTPCheck) **task.TLS { return &h.TLS }, "Use TLS. {} selects the defaults."),
 }
 

@@ -38,7 +38,7 @@ var ios = structure[task.IO]{
 // withAttributes adds the fields that a task and a process share.
 func withAttributes[S any](attrs func(*S) *task.Attributes, rows ...row[S]) []row[S] {
 	return slices.Concat(rows, []row[S]{
-		field("cwd", text, func(s *S) *string { return &attrs(s).Cwd }, "Working directory, relative to this file; absolute in a job. For a directory in the sandbox, start with {{task.sandbox}}. Default: the sandbox, or the image's directory."),
+		field("cwd", text, func(s *S) *string { return &attrs(s).Cwd }, "Working directory, relative to this file; absolute in a job, or with artifacts. For a directory in the sandbox, start with {{task.sandbox}}. Default: the sandbox, or the image's directory."),
 		field("image", text, func(s *S) *string { return &attrs(s).Image }, "Registry reference, or the absolute path of an archive or an OCI layout. The image supplies defaults for the command, environment, working directory, user and stop signal."),
 		field("rlimits", rlimits, func(s *S) *map[string]task.Rlimit { return &attrs(s).Rlimits }, "setrlimit(2) limits by name. Default: mostly as for a systemd service."),
 		field("nice", optional(signed(-20, 19)), func(s *S) **int { return &attrs(s).Nice }, "Nice value, from -20 to 19 (the lowest priority). Negative values require root. Default: 0."),

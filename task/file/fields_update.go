@@ -37,7 +37,7 @@ var updates = structure[update]{
 		field("overlap", boolean, func(u *update) *bool { return &u.Overlap }, "Stop the old task of an instance only when the new one has passed its watch period, in updates, drains and restarts."),
 		pulse, pulse.alias("pulse_interval_secs"),
 		alternativeTo("batch_sizes", field("update_strategy", optional(strategies.kind()), func(u *update) **strategy { return &u.strategy }, "Batch sizes in Aurora's syntax.")),
-		field("sla_aware", boolean, func(u *update) *bool { return &u.SLAAware }, "Stop no more instances than the job's sla_policy allows."),
+		field("sla_aware", boolean, func(u *update) *bool { return &u.SLAAware }, "Stop no more instances than the job's sla_policy allows. Default: true if the job has an sla_policy with a count or a percentage, except in Aurora's jobs; otherwise false."),
 	},
 }
 

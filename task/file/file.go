@@ -1,12 +1,18 @@
 package file
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/transform"
 
 	textutil "github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
@@ -15,6 +21,9 @@ import (
 // File is a file that was read but whose templates are not bound yet.
 type File struct {
 	Name string
+
+	// Dir is the base of all relative paths in the file. If it is empty, that is the directory of Name.
+	Dir string
 
 	// ReadFile reads the files that a task names as env_file or source, as os.ReadFile does. If
 	// it is nil, Bind and Jobs reject such a task, and Check and Validate skip the file.
@@ -32,15 +41,25 @@ type File struct {
 	// as used.
 	Replaced []string
 
-	top      *node
-	values   *member       // the field valuesField, which is not in top; may be nil
-	defaults task.Bindings // its contents
-	source   string
-	limits   limits
-	only     []string          // names of the selected tasks; nil: all
-	places   []Origin          // origin of each line; nil: this file
-	notes    []translationNote // warnings and errors of ParseAurora
-	isAurora bool              // in an Aurora file, only the selected entries must be valid
+	top          *node
+	values       *member       // the field valuesField, which is not in top; may be nil
+	defaults     task.Bindings // its contents
+	omitted      *node         // the field omittedField; may be nil
+	envFileNames *node         // the field envFileNamesField; may be nil
+	source       string
+	limits       limits
+	only         []string          // names of the selected tasks; nil: all
+	places       []Origin          // origin of each line; nil: this file
+	notes        []translationNote // warnings and errors of ParseAurora
+	isAurora     bool              // in an Aurora file, only the selected entries must be valid
+}
+
+// ResolvePath returns the path that a path in the file refers to. See Dir.
+func (f *File) ResolvePath(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(cmp.Or(f.Dir, filepath.Dir(f.Name)), path)
 }
 
 // isHandwritten reports whether the text is a user's, not a translation or a request to a scheduler.
@@ -59,9 +78,9 @@ func (f *File) Only(names ...string) *File {
 	return &subset
 }
 
-// Parse parses YAML or JSON, in UTF-8, UTF-16 or UTF-32. The name is used in errors, which are
-// of type Errors. Parse finds only syntax errors; Check and Bind find the others. All of them
-// reject a file that exceeds a limit on size, depth or count.
+// Parse parses YAML or JSON, in UTF-8 or in UTF-16 with a byte-order mark. The name is used in
+// errors, which are of type Errors. Parse finds only syntax errors; Check and Bind find the others.
+// All of them reject a file that exceeds a limit on size, depth or count.
 func Parse(name string, data []byte) (*File, error) {
 	f, err := parse(name, data, fileLimits)
 	if err != nil {
@@ -92,6 +111,8 @@ func parse(name string, data []byte, l limits) (*File, error) {
 	if isJSON && isAuroraJSON(top) {
 		return parseAurora(name, []byte(f.source), nil, l)
 	}
+	f.omitted = top.lookup(omittedField)
+	f.envFileNames = top.lookup(envFileNamesField)
 	top.fields = slices.DeleteFunc(top.fields, isExtension)
 	f.top = top
 	return f, nil
@@ -122,11 +143,15 @@ func (f *File) parseTree(data []byte) (top *node, isJSON bool, errs Errors) {
 // fields to hold anchors, as in Compose files.
 func isExtension(m member) bool { return strings.HasPrefix(m.key, "x-") }
 
-// decodeText converts a file to UTF-8.
+// decodeText converts a file to valid UTF-8.
 func decodeText(data []byte) (string, *Error) {
+	const sentence = "invalid encoding: save the file as UTF-8"
 	decoded, err := textutil.Decode(data)
-	if err != nil {
-		return "", new(errorAfter(decoded, err.Error()))
+	if invalid, ok := errors.AsType[*textutil.EncodingError](err); ok {
+		return "", &Error{Line: invalid.Line, Col: invalid.Col, Sentence: sentence}
+	}
+	if valid, _, err := transform.String(encoding.UTF8Validator, decoded); err != nil {
+		return "", new(errorAfter(valid, sentence))
 	}
 	return decoded, nil
 }
@@ -234,9 +259,9 @@ func (f *File) read(mode decodeMode, given task.Bindings) (*Contents, error) {
 	f.setOrigins(warnings)
 	c := &Contents{Variables: variables, Defaults: f.usedDefaults(given, variables), Warnings: warnings.sorted()}
 	for _, i := range selected {
+		f.recordOmitted(&entries[i])
+		f.recordEnvFileNames(&entries[i].Entry, d.envFileNames[i])
 		c.Entries = append(c.Entries, entries[i].Entry)
-		c.MinDurationProcesses = append(c.MinDurationProcesses, f.processesWithMinDuration(entries[i])...)
-		c.ExplicitMinDuration = len(c.MinDurationProcesses) > 0
 		if f.specifiesWatch(entries[i]) {
 			c.ExplicitWatch = append(c.ExplicitWatch, entries[i].Job)
 		}
@@ -292,7 +317,7 @@ func (f *File) checkEntries(d *decoder, entries []locatedEntry, selected []int) 
 
 // checkEntry adds the errors of one entry to d and returns its warnings.
 func (f *File) checkEntry(d *decoder, e locatedEntry, usage *portUsage) []Error {
-	problems := e.problems()
+	problems := append(e.problems(), f.ambiguities(e, d.mode)...)
 	if d.mode == validateMode && e.Job != nil {
 		problems = append(problems, e.Job.ValidateForScheduler()...)
 		if len(problems) == 0 { // an invalid character is reported only once

@@ -20,6 +20,7 @@ var foreignFieldHints = map[string]map[string]string{
 		"apps":           processHint,
 		"command":        processHint,
 		"cmdline":        processHint,
+		"cron_schedule":  `jobs: [{role: ROLE, environment: ENVIRONMENT, cron_schedule: "0 3 * * *", task: {...}}] for a cron job on a cluster`,
 		"depends_on":     "after: [{process: NAME, when: started}] in the dependent process",
 		"environment":    "env: {NAME: VALUE}",
 		"healthcheck":    "check: {shell: COMMAND}",
@@ -144,8 +145,9 @@ var mapExamples = map[string]string{
 	"ports": " (example: ports: {http: 8080})",
 }
 
-// isProcfile reports whether an unknown field is a line of a Procfile: a name and a
-// command.
-func isProcfile(structName string, m member) bool {
-	return structName == "a task" && m.value.kind == scalar && strings.ContainsAny(m.value.text, " /")
+// isProcfile reports whether an unknown field of parent is a line of a Procfile: a name and a
+// command, in place of the task's processes.
+func isProcfile(structName string, parent *node, m member) bool {
+	return structName == "a task" && parent.field("processes") == nil &&
+		m.value.kind == scalar && strings.ContainsAny(m.value.text, " /")
 }

@@ -60,3 +60,15 @@ func TestSecretsBelongToProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestTaskWithProcessesIsNoProcfile(t *testing.T) {
+	for field, want := range map[string]string{
+		`cron_schedule: "30 2 * * *"`:     "for a cron job on a cluster",
+		"description: the nightly backup": "valid fields: name,",
+	} {
+		got := describeFile("task.yaml", []byte(field+"\nprocesses: [{name: dump, cmdline: x}]"))
+		if !strings.Contains(got, want) || strings.Contains(got, "cmdline") {
+			t.Errorf("%s: got %s, want %q", field, got, want)
+		}
+	}
+}

@@ -248,7 +248,7 @@ func oneOrMore[T any](k kind[T]) kind[[]T] {
 func orScalar[T any](k, short kind[T]) kind[T] {
 	return kind[T]{
 		decode: func(d *decoder, n *node, to *T) {
-			if n.asPair().kind == scalar {
+			if n.kind == scalar {
 				short.decode(d, n, to)
 			} else {
 				k.decode(d, n, to)

@@ -3,6 +3,7 @@ package file
 import (
 	"fmt"
 
+	"github.com/dewarhq/dewar/internal/yamltext"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -15,9 +16,9 @@ const (
 	// MaxJobListSize is the maximum length of a list in a job that is sent to a scheduler.
 	MaxJobListSize = 10_000
 
-	maxYAMLSize    = 16 << 20 // the lexer needs up to 35 times as much memory
-	maxParsedSize  = 4096     // of a number, duration, schedule or other value that is not free text
-	maxPortMapSize = 256      // resolving a name takes up to one step per entry
+	maxYAMLSize    = 16 << 20
+	maxParsedSize  = 4096 // of a number, duration, schedule or other value that is not free text
+	maxPortMapSize = 256  // resolving a name takes up to one step per entry
 )
 
 // limits bound the work for one input.
@@ -64,7 +65,7 @@ func tooLargeError(format string, limit int) Error {
 }
 
 func tooDeepError(pos position) Error {
-	return errorAt(pos, "values are nested more than %d deep", task.MaxDepth)
+	return errorAt(pos, "%s", yamltext.ErrTooDeep)
 }
 
 // boundedMap is mapOf for a map with a maximum number of entries.

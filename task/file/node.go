@@ -24,7 +24,6 @@ type node struct {
 	pos    position
 	text   string   // of a scalar
 	block  bool     // a literal block scalar, whose lines start on the next line of the file
-	pair   bool     // a plain scalar in a flow list that contains a colon; see asPair
 	fields []member // of an object, in the order of the file; keys are unique
 	items  []*node  // of a list
 }
@@ -75,19 +74,21 @@ func (n *node) follow(path task.Path) *node {
 	return n
 }
 
+// has reports whether there is a value at a path.
+func (n *node) has(path task.Path) bool {
+	for _, step := range path {
+		next, ok := n.member(step)
+		if !ok {
+			return false
+		}
+		n = next
+	}
+	return true
+}
+
 // singleFieldMap returns a map with one field.
 func singleFieldMap(pos position, key string, value *node) *node {
 	return &node{kind: object, pos: pos, fields: []member{{key, pos, value}}}
-}
-
-// asPair returns the map {key: value} if n is an item such as [key:value], and n otherwise. In
-// YAML that item is a string, but where a map is expected it has always been read as one.
-func (n *node) asPair() *node {
-	if !n.pair {
-		return n
-	}
-	key, value, _ := strings.Cut(n.text, ":")
-	return singleFieldMap(n.pos, key, &node{kind: scalar, pos: n.pos, text: value})
 }
 
 // add adds a field before the last one, which is the task or its processes.

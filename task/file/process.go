@@ -23,20 +23,6 @@ var processKind = kind[process]{
 
 var processFields = processes.kind()
 
-// processesWithMinDuration names the processes of an entry for which the file spells out min_duration.
-func (f *File) processesWithMinDuration(e locatedEntry) (names []string) {
-	t := f.top.follow(e.path)
-	if e.Job != nil {
-		t = t.follow(task.Path{"task"})
-	}
-	for i := range e.Task.Processes {
-		if t.follow(task.Path{"processes", i}).field("min_duration") != nil {
-			names = append(names, e.Task.Processes[i].Name)
-		}
-	}
-	return names
-}
-
 // restart is shorthand for the fields that control whether a process runs again.
 type restart string
 

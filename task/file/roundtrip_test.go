@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	safetext "github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -176,12 +177,11 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// JSON is YAML, so our reader and the library must return the same tree. The test
-// excludes known differences of the library: carriage returns and the two old Unicode
-// line separators in texts.
+// JSON is YAML, so our reader and the library must return the same tree. The test escapes
+// control characters, because the library takes U+0085 for a line break, as YAML 1.1 does.
 func TestJSONIsYAML(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		text := marshalEscaped(taskGen().Draw(t, "task"))
+		text := safetext.EscapeJSON(marshalEscaped(taskGen().Draw(t, "task")))
 		fromJSON, errs, ok := fromJSON(text, fileLimits)
 		if !ok || len(errs) > 0 {
 			t.Fatalf("not JSON: %v", errs)
@@ -200,7 +200,7 @@ func diffTrees(a, b *node) string {
 	if a.kind != b.kind || a.text != b.text || len(a.items) != len(b.items) || len(a.fields) != len(b.fields) {
 		return "a tree differs: " + task.Quote(a.text) + " and " + task.Quote(b.text)
 	}
-	if a.pos.line != b.pos.line { // in JSON the library's columns are sometimes wrong
+	if a.pos != b.pos {
 		return fmt.Sprintf("a place differs at %q: %v and %v", a.text, a.pos, b.pos)
 	}
 	for i := range a.items {
@@ -247,7 +247,7 @@ func TestFieldTablesMatchTypes(t *testing.T) {
 		properties := schemaOf(t)["$defs"].(map[string]any)[title].(map[string]any)["properties"].(map[string]any)
 		for _, f := range reflect.VisibleFields(typ) {
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-			if f.Anonymous {
+			if f.Anonymous || name == "-" {
 				continue
 			}
 			if properties[name] == nil {

@@ -78,7 +78,7 @@ func (s *structure[S]) kind() kind[S] {
 	return kind[S]{
 		decode: func(d *decoder, n *node, to *S) {
 			*to = s.defaults()
-			set.decode(d, n.asPair(), func(i int, value *node) { s.rows[i].decode(d, value, to) })
+			set.decode(d, n, func(i int, value *node) { s.rows[i].decode(d, value, to) })
 		},
 		schema: s.schema,
 	}
@@ -118,7 +118,7 @@ func (s *fieldSet) add(f *fieldInfo) {
 // missing and conflicting fields.
 func (s *fieldSet) decode(d *decoder, n *node, decodeField func(i int, value *node)) {
 	if n.kind != object {
-		d.fail(n.pos, "%s must be a map with fields such as %s, not %s", d.subject(), s.names[0], n.kind)
+		d.fail(n.pos, "%s must be a map with fields such as %s, not %s%s", d.subject(), s.names[0], n.kind, missingSpaceHint(n, s.names...))
 		return
 	}
 	for _, m := range n.fields {
@@ -126,7 +126,7 @@ func (s *fieldSet) decode(d *decoder, n *node, decodeField func(i int, value *no
 			if i := slices.Index(s.names, m.key); i >= 0 {
 				decodeField(i, m.value)
 			} else {
-				d.reportUnknownField(m, s.label, s.names, s.unsupported)
+				d.reportUnknownField(n, m, s.label, s.names, s.unsupported)
 			}
 		})
 	}
@@ -143,7 +143,7 @@ func (s *fieldSet) decode(d *decoder, n *node, decodeField func(i int, value *no
 	}
 }
 
-func (d *decoder) reportUnknownField(m member, structName string, names, unsupported []string) {
+func (d *decoder) reportUnknownField(parent *node, m member, structName string, names, unsupported []string) {
 	if d.errs.full() { // looking for a suggestion is slow
 		d.markFailed()
 		return
@@ -164,7 +164,7 @@ func (d *decoder) reportUnknownField(m member, structName string, names, unsuppo
 		d.fail(m.pos, "%s has no field %s; in a process, use %s", structName, task.Quote(m.key), hint)
 		return
 	}
-	if isProcfile(structName, m) {
+	if isProcfile(structName, parent, m) {
 		d.fail(m.pos, "%s has no field %s; use processes: [{name: %s, cmdline: %s}]", structName, task.Quote(m.key), m.key, task.Quote(m.value.text))
 		return
 	}

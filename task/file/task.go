@@ -104,7 +104,7 @@ func (t *taskSpec) resolveDependencies(d *decoder, n *node) {
 		for j := range p.After {
 			e, from := &p.After[j], byName[p.After[j].Process]
 			written := n.follow(task.Path{"processes", i, "after", j})
-			if e.When != "" || from == nil || written.asPair().kind != scalar {
+			if e.When != "" || from == nil || written.kind != scalar {
 				continue
 			}
 			longRunning := from.Daemon || from.Ephemeral

@@ -31,19 +31,6 @@ func TestDependencyByName(t *testing.T) {
 	}
 }
 
-// Released versions read [key:value] as a list with one map.
-func TestPairWithoutSpace(t *testing.T) {
-	const processes = "processes: [{name: web, cmdline: x, after: [process:db], checks: [shell:true]}, {name: db, cmdline: x}]"
-	c, err := parseWithFiles(t, processes, nil).Bind(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	web := c.Entries[0].Task.Processes[0]
-	if web.After[0].Process != "db" || len(web.Checks) != 1 {
-		t.Errorf("got dependencies %+v and checks %+v, want db and one check", web.After, web.Checks)
-	}
-}
-
 func TestHTTPPath(t *testing.T) {
 	for fields, want := range map[string]string{
 		"endpoint: /a":                    "ok",

@@ -27,7 +27,6 @@ func entryWarnings(f *File, e locatedEntry) []Error {
 	for _, w := range e.Task.Warnings() {
 		c.warn(c.taskPath.With(w.Path...), "%s", w.Sentence)
 	}
-	c.checkCwd()
 	for i := range e.Task.Processes {
 		c.checkRestart(&e.Task.Processes[i], c.taskPath.With("processes", i))
 		c.checkWrapper(&e.Task.Processes[i], c.taskPath.With("processes", i))
@@ -62,8 +61,8 @@ func (c *entryChecker) checkAvailability(j *task.Job) {
 			j.SLA.Count, j.Instances)
 	}
 	// Aurora files are printed without their defaults, and Thrift clients send sla_aware separately.
-	if c.file.isHandwritten() && !c.isWritten(task.Path{"update_config"}, "sla_aware") {
-		c.warn(task.Path{"sla_policy"}, "updates do not obey sla_policy by default: set sla_aware: true in update_config, or sla_aware: false if that is intended")
+	if j.SLA.Coordinator != "" && c.file.isHandwritten() && !c.isWritten(task.Path{"update_config"}, "sla_aware") {
+		c.warn(task.Path{"sla_policy"}, "updates do not ask the coordinator by default: set sla_aware: true in update_config, or sla_aware: false if that is intended")
 	}
 }
 

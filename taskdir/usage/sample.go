@@ -57,8 +57,18 @@ type Disk struct {
 }
 
 // Read samples a task once.
-func Read(v *taskdir.View) (Sample, error) {
-	s, err := read(v, newTableLoader(), readCgroupsOnce)
+func Read(v *taskdir.View) (Sample, error) { return NewReader().Read(v) }
+
+// Reader samples several tasks once. For those without cgroups, it lists the host's processes only at the
+// first need.
+type Reader struct{ loadTable tableLoader }
+
+// NewReader returns a Reader that has read nothing yet.
+func NewReader() Reader { return Reader{newTableLoader()} }
+
+// Read samples a task.
+func (r Reader) Read(v *taskdir.View) (Sample, error) {
+	s, err := read(v, r.loadTable, readCgroupsOnce)
 	s.countOpenFiles(v, nil)
 	return s, err
 }

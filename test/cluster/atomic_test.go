@@ -17,7 +17,7 @@ func versioned(name string, instances int, behavior, settings string) string {
 }
 
 func nightly(instances int, version string) string {
-	return fmt.Sprintf("report, instances: %d, cron_schedule: 0 0 1 6 *, %s", instances, batchOf(version))
+	return fmt.Sprintf("report, instances: %d, cron_schedule: 0 0 1 6 *, cron_collision_policy: kill, %s", instances, batchOf(version))
 }
 
 // expectRow checks the version that the summary of "job run" reports for a job.

@@ -63,6 +63,13 @@ func TestPromotedReleaseStaysSuccessful(t *testing.T) {
 		{name: "unchanged job updated", api: "v2", web: "v2", later: func(f fixture) {
 			f.expect(0, "job run "+f.appFile(versioned("db", 2, "v3", "")))
 		}},
+		{name: "unchanged job stopped", api: "v2", web: "v2", later: func(f fixture) {
+			f.expect(0, "job stop --wait www/prod/db")
+		}},
+		{name: "unchanged job removed", api: "v2", web: "v2", later: func(f fixture) {
+			f.expect(0, "job stop --wait www/prod/db")
+			f.expect(0, "job rm www/prod/db")
+		}},
 		{name: "update in progress", api: "v2", web: "v2", later: func(f fixture) {
 			f.expect(5, "job update --wait "+f.appFile(versioned("web", 2, "v3", "canary: 1")))
 			f.expect(5, f.canaryRelease("v2"), "a different update")
@@ -108,6 +115,20 @@ func TestPromotedReleaseWithScaledJob(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The command is killed during its smoke test, which then succeeds. Its repetition is no part of the release.
+func TestRerunAfterLastBatchJobKeepsRelease(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		f.expect(0, "job run "+f.smokeTested("v1", "exit=1s"))
+		release := "job run --atomic " + f.smokeTested("v2", "exit=10m")
+		f.expect(111, release+" --timeout 5m")
+		f.expect(0, "job wait www/prod/smoke")
+		repetition := f.invoke(release + " --rerun")
+		f.failBatch("smoke")
+		f.expectResult(repetition, 1, keepsEarlierChanges)
+		f.expectTasks("web", 1, "v2")
+	})
 }
 
 // A return to an earlier release is a new deployment. It has not succeeded just because every job has an

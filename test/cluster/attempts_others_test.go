@@ -105,7 +105,7 @@ func TestAtomicAfterUnreportedUndo(t *testing.T) {
 	})
 }
 
-// A proxy that was set up for 0.7 passes on neither the routes nor the header of deployments.
+// A proxy may pass on neither the routes nor the header of deployments.
 func TestAtomicBehindRestrictiveProxy(t *testing.T) {
 	for _, status := range []int{http.StatusOK, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed} {
 		t.Run(http.StatusText(status), func(t *testing.T) {

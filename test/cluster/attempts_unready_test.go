@@ -8,16 +8,12 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-// A release is promoted while an instance of db is not ready. That never recovers for good, so a repeated
-// command that fails must still undo the release.
-func TestRepeatedAtomicUndoesUnreadyRelease(t *testing.T) {
+// A release is promoted while an instance of db is not ready. The repeated command fails because of db, but has
+// nothing to change, and so undoes nothing.
+func TestRepeatedAtomicKeepsPromotedRelease(t *testing.T) {
 	needs.Time(t)
 	for name, meanwhile := range map[string]func(fixture, *cluster.Task){
 		"stays unready": func(fixture, *cluster.Task) { time.Sleep(20 * time.Minute) },
-		"is stopped": func(f fixture, _ *cluster.Task) {
-			f.Dewar("job", "kill", "www/prod/db/1")
-			time.Sleep(20 * time.Minute)
-		},
 		"flaps": func(_ fixture, db *cluster.Task) {
 			for i := range 10 {
 				db.SetUnready(i%2 == 1)
@@ -41,8 +37,10 @@ func TestRepeatedAtomicUndoesUnreadyRelease(t *testing.T) {
 				meanwhile(f, db[1])
 				db[0].SetUnready(true)
 				time.Sleep(time.Minute)
-				f.expect(1, deploy("v2"))
-				f.expectTasks("web", 2, "v1")
+				for range 2 {
+					f.expect(1, deploy("v2"), keepsEarlierChanges)
+					f.expectTasks("web", 2, "v2")
+				}
 			})
 		})
 	}

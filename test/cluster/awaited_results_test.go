@@ -18,7 +18,7 @@ func TestWaitReportsItsOwnCronRun(t *testing.T) {
 	}{
 		{"failed", queue, []int{1, 0}, 1},
 		{"finished", queue, []int{0, 1}, 0},
-		{"killed", "", []int{0}, 3},
+		{"killed", "cron_collision_policy: kill, ", []int{0}, 3},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
@@ -32,6 +32,40 @@ func TestWaitReportsItsOwnCronRun(t *testing.T) {
 				}
 				f.expectResult(start, test.status, "1 "+test.name)
 				f.expectResult(wait, test.status, "1 "+test.name)
+				if test.status != 0 {
+					f.expectResult(wait, test.status, "\ninstance 0: ")
+				}
+			})
+		})
+	}
+}
+
+func TestFailedWaitEndsWithCause(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		f.Dewar("job", "run", f.JobFile("copy", "cron_schedule: '@yearly', "+batchOf("exit=20s status=7")))
+		f.expect(1, "cron start --wait "+copyJob, "instance 0: ", "status 7")
+		f.Dewar("job", "create", f.JobFile("huge", taskOf("cpu: 64", "cmdline: run")))
+		f.expect(111, "job wait --timeout 1m www/prod/huge", "timed out", "instance 0: ")
+	})
+}
+
+func TestWaitForUpdateEndsWithCause(t *testing.T) {
+	const service = "update_config: {start_timeout: 1h, watch: 30m}, "
+	for name, test := range map[string]struct{ fields, cause string }{
+		"not ready": {cluster.Service("ready=never"), "\ninstance 0: "},
+		"too large": {"service: true, " + taskOf("cpu: 64", "cmdline: run"), "\ninstance 0: no agent fits"},
+		"watched":   {cluster.Service("ready=1s"), "\nupdate to revision 2: ROLLING_FORWARD, 0 of 1 instance updated; each updated instance of www/prod/web must stay ready"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+				key := f.create("web", cluster.Service(""))
+				file := f.JobFile("web", service+test.fields)
+				f.expect(111, "job update --wait --timeout 2m "+file, `"dewar update status www/prod/web"`+test.cause)
+				f.expect(111, "job run --timeout 2m "+file, "run the same command again"+test.cause)
+				wait := f.invoke("job run " + file)
+				time.Sleep(time.Minute)
+				f.Dewar("update", "pause", "--reason", "the database is slow", key)
+				f.expectResult(wait, 5, `"dewar job rollback www/prod/web"`+"\nthe database is slow")
 			})
 		})
 	}
@@ -39,7 +73,7 @@ func TestWaitReportsItsOwnCronRun(t *testing.T) {
 
 func TestCronStartWaitsForQueuedRun(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-		f.Dewar("job", "run", f.JobFile("copy", "cron_schedule: '2 * * * *', "+batchOf("exit=20s stop=10s")))
+		f.Dewar("job", "run", f.JobFile("copy", "cron_schedule: '2 * * * *', cron_collision_policy: kill, "+batchOf("exit=20s stop=10s")))
 		for _, test := range []struct {
 			overtaken bool
 			status    int

@@ -59,7 +59,7 @@ func TestRunStopsAtDiscardedResult(t *testing.T) {
 		if err := os.WriteFile(backup, data, 0o600); err != nil {
 			f.Fatal(err)
 		}
-		f.Dewar("cluster", "restore", backup)
+		f.Dewar("cluster", "restore", "--yes", backup)
 
 		f.expectResult(f.finishShards(deploy), 111, "is unknown")
 		f.expect(111, deploy, "the record of instance 0", "--rerun")

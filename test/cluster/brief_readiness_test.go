@@ -17,14 +17,8 @@ func quickService(behavior string) string {
 	return "update_config: {watch: 0}, " + serviceOf(3, "restart: always, "+check+", "+cmdline)
 }
 
-// runWithBothLaunchers runs a test on one host, with tasks as this version launches them and as 0.11 does.
-func runWithBothLaunchers(t *testing.T, test func(fixture)) {
-	t.Run("launched by this version", func(t *testing.T) { run(t, cluster.Config{Hosts: 1}, test) })
-	t.Run("launched by 0.11", func(t *testing.T) { run(t, cluster.Config{Hosts: 1, PromptReadiness: true}, test) })
-}
-
 func TestUpdateWithoutWatchCatchesCrashInFirstSecond(t *testing.T) {
-	runWithBothLaunchers(t, func(f fixture) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		old := f.awaitRunning(f.create("web", quickService("")), 3)
 		f.expect(1, "job update --wait "+f.JobFile("web", quickService("exit=700ms")), "is ROLLED_BACK")
 		if tasks := f.awaitRunning(web, 3); tasks[1] != old[1] || tasks[2] != old[2] {
@@ -120,7 +114,7 @@ func (f fixture) awaitAge(n int, age time.Duration) *cluster.Task {
 func TestWaitCatchesCrashInFirstSecond(t *testing.T) {
 	for _, command := range []string{"job run", "job create --wait"} {
 		t.Run(command, func(t *testing.T) {
-			runWithBothLaunchers(t, func(f fixture) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 				f.expect(1, command+" "+f.JobFile("web", quickService("exit=700ms")), "crash loop")
 			})
 		})
@@ -128,7 +122,7 @@ func TestWaitCatchesCrashInFirstSecond(t *testing.T) {
 }
 
 func TestUpdateToleratesOneCrashInFirstSecond(t *testing.T) {
-	runWithBothLaunchers(t, func(f fixture) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", withWatch("3s", quickService("v1")))
 		f.Dewar("job", "update", f.JobFile("web", withWatch("3s", quickService("v2"))))
 		f.awaitAge(3, 700*time.Millisecond).Exit(1)
@@ -149,7 +143,7 @@ func TestDrainDoesNotRelyOnFirstSecond(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			runWithBothLaunchers(t, func(f fixture) {
+			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 				old := f.awaitRunning(f.create("web", "sla_policy: {count: 2}, "+quickService(tt.behavior)), 3)
 				f.AddHost()
 				f.Dewar("cluster", "drain", "host1")
@@ -182,7 +176,7 @@ func TestRestartBudgetDoesNotRelyOnFirstSecond(t *testing.T) {
 }
 
 func TestRestartCatchesCrashInFirstSecond(t *testing.T) {
-	runWithBothLaunchers(t, func(f fixture) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		old := f.awaitRunning(f.create("web", quickService("")), 3)
 		fail := f.failNewTasks(old, 600*time.Millisecond)
 		if status := f.restartWhile(fail); status != 1 || countAlive(old) != 2 {

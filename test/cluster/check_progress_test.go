@@ -52,6 +52,10 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 	if (yields && j.explains(t.Instance, v1.CauseUpdateFirst)) || j.explains(t.Instance, v1.CauseHostsLost) { // checkWhy checks the latter
 		return
 	}
+	// A task "never preempts to avoid" a host (scheduler/placement.md).
+	avoidsFreeHost := slices.ContainsFunc(h.Hosts, func(host *Host) bool {
+		return h.mayShun(j, host) && h.hasRoom(host, j, t.Instance, c, (*Task).isAlive)
+	})
 	for _, host := range h.Hosts {
 		kept := slices.ContainsFunc(h.active, func(other v1.Task) bool {
 			mayPreempt := other.Job != t.Job && other.Status == v1.TaskPending && len(h.config(h.jobs[other.Job], other.Revision).Task.Storage) == 0
@@ -68,6 +72,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		case kept || h.isVacated(host) || h.mayShun(j, host):
 		case h.hasRoom(host, j, t.Instance, c, (*Task).isAlive):
 			h.suspect(100*time.Second, "%s is PENDING although %s has room for it", t.ID, host.Name) // reschedule_after excludes a host for a minute
+		case avoidsFreeHost:
 		case c.Tier == task.Preferred && len(c.Task.Storage) == 0 && h.hasRoom(host, j, t.Instance, c, stays) && !slices.Contains(h.lacks(host, j.Key, t.Instance, c, (*Task).isAlive), v1.VetoFixedPort):
 			h.suspect(5*time.Minute, "the preferred task %s waits for preemptible tasks on %s to stop", t.ID, host.Name)
 		case len(h.preemptions)+len(h.volumes)+len(c.Task.Storage)+len(c.Task.Ports) == 0 && !h.restored && !j.isUpdating() && h.hasRoom(host, j, t.Instance, c, h.resists(c)):

@@ -341,7 +341,7 @@ func (h *history) bestOf(j *job, instance int, at time.Time, without *Task) (bes
 func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, policy *task.SLAPolicy, spare int) {
 	was := h.belief(t, at)
 	h.checkRecoveryTime(operation, j, t, at)
-	if policy == nil || was.worst == down || !j.Service {
+	if policy == nil || was.worst == down || !j.Service || h.mayBeUnlistedForRestart(j, t, at) {
 		return
 	}
 	wanted := min(len(j.wanted()), j.wantedBefore)
@@ -380,6 +380,20 @@ func (h *history) checkPolicy(operation string, j *job, t *Task, at time.Time, p
 	if len(remaining) < required {
 		h.failf("%s stopped %s and left only the instances %v, but the sla_policy requires %d", operation, t, remaining, required)
 	}
+}
+
+// mayBeUnlistedForRestart reports whether the scheduler may have taken a task out of service discovery, although its
+// executor reports it as listed. "Waiting instances leave service discovery if at least half of the job's instances
+// would still be listed" (scheduler/availability.md).
+func (h *history) mayBeUnlistedForRestart(j *job, t *Task, at time.Time) bool {
+	waits := false
+	for _, r := range t.reports {
+		if !r.at.After(at) {
+			waits = r.health.Restart.Request().Waiting()
+		}
+	}
+	others := slices.DeleteFunc(j.wanted(), func(i int) bool { return i == t.Instance || h.bestOf(j, i, at, t) == down })
+	return waits && 2*len(others) >= len(j.wanted())
 }
 
 // checkRecoveryTime checks that a task that was serving gets 30 seconds while too few serve for a count.

@@ -135,6 +135,7 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 		old := h.liveTask(j.Key, t.Instance)
 		if judge && stops && old != nil && !u.rollingBack {
 			h.checkStopIsUseful(j, u, old, e.At)
+			h.checkRoom(j, u, old, e.Tasks, e.At)
 			h.checkHostIsKept(j, u)
 		}
 		switch {
@@ -147,6 +148,7 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 		default:
 			if judge {
 				h.checkUpdatePace(j, u, old, e.At)
+				h.checkFloor(j, u, old, e.At)
 				interrupted = append(interrupted, old)
 			}
 			u.begun = append(u.begun, t.Instance)
@@ -321,6 +323,7 @@ func (h *history) checkUpdateStatus(j *job, u *deployment, status string, e v1.E
 		h.checkRevisionRan(j, u)
 		h.checkStillServes(j, u, e.At)
 		h.checkUpdateSuccess(j, u, e.At)
+		h.checkFloorAtEnd(j, u, e.At)
 	case status == v1.UpdateRollingForward && u.promotable && !u.forced && u.resumes == 1:
 		u.promotable = false
 		for i := range u.replaced {
@@ -408,7 +411,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 			h.failf("the update of %s counts %s, although its agent has dropped it", j.Key, t)
 		}
 		h.failedUpdates[t.ID] = true
-		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // "A lost host, a shutdown and a kill by an operator do not count" (scheduler/updates.md)
+		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // see "What counts as a failure" (scheduler/updates.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {
 			h.failf("the update counts %s as failed, although it works: %s", t, f.Message)
 		}
@@ -437,7 +440,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	if anyPassed || len(failed) == 0 {
 		untried = 0
 	}
-	if len(failed)+untried <= u.MaxFailures && !blocked && !h.mayFailForOutage(j, u, at) {
+	if len(failed)+untried <= u.MaxFailures && !blocked && !h.mayFailForOutage(j, u, at) && !h.mayFailForFloor(j, u, at) {
 		h.failf("the update of %s has failed, although only %d instances have, and nothing blocks it", j.Key, len(failed))
 	}
 }

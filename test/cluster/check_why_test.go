@@ -109,9 +109,14 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 	case v1.CauseDropped:
 		return h.find(newest.Ancestor).wasDropped()
 	case v1.CauseHeld:
-		return j.isUpdating() && (h.fitsNoEmptyHost(j, h.config(j, j.update.Revision)) || h.hostJoinedSince(j.update.Steps[0].At))
+		return j.isUpdating() && h.mayHaveLackedRoom(j, newest.Instance)
 	case v1.CauseUnproven:
 		return j.isUpdating() && len(j.update.Failures) > 0
+	case v1.CauseUpdatedDown: // a task counts only after it has served for ten seconds
+		return j.isUpdating() && slices.ContainsFunc(h.tasks, func(t *Task) bool {
+			worst, _ := t.actualRange(time.Now(), 10*time.Second+reportDelay)
+			return t.Job == j.Key && version(&t.Spec) == version(&h.config(j, j.update.Revision).Task) && worst < ready
+		})
 	case v1.CauseUpdateFirst:
 		return j.isUpdating() || j.explainsJob(v1.CauseRestarting)
 	case v1.CauseOverlap:
@@ -157,7 +162,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return home != nil && slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == newest.Instance && !slices.Contains(volumeIDs(h.Host(v.Host).reserved), v.ID)
 		})
-	case v1.CauseVolumeUnconfirmed:
+	case v1.CauseVolumeUnconfirmed, v1.CauseVolumeRestored, v1.CauseNoResult:
 		return h.restored
 	case v1.CauseVolumeHostDrained:
 		return home != nil && !h.drains[home.Name].At.IsZero()

@@ -14,11 +14,14 @@ import (
 	"testing"
 	"time"
 
+	mesos "github.com/mesos/mesos-go/api/v1/lib"
+
 	"github.com/dewarhq/dewar/local/minimesos/master"
 	"github.com/dewarhq/dewar/local/minimesos/wire"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/support/bubble"
 	"github.com/dewarhq/dewar/test/support/memnet"
+	"github.com/dewarhq/dewar/test/support/mesostest"
 )
 
 // Config describes a cluster. The zero value is one scheduler node and three hosts.
@@ -31,7 +34,7 @@ type Config struct {
 	SnapshotEntries int  // number of log entries after which a node takes a snapshot; default as in production
 	SlowRaft        bool // the nodes exchange fewer messages while idle, which saves most of their CPU time
 
-	PromptReadiness bool // executors report readiness at once, as if a scheduler of 0.11 had launched their tasks
+	EditStatus func(*mesos.TaskStatus) // if not nil, changes each update of an executor on its way to the agent
 }
 
 // Cluster is a running cluster. Call its methods from the test's goroutine.
@@ -152,6 +155,13 @@ func (c *Cluster) StartMaster() {
 	for _, h := range c.Hosts {
 		h.Reconnect()
 	}
+}
+
+// SetQuota replaces the limits of a Mesos role, such as {"cpus": 4.04, "mem": 512}. Nil removes them.
+// The scheduler has the role "dewar".
+func (c *Cluster) SetQuota(role string, limits map[string]float64) {
+	c.t.Helper()
+	mesostest.SetQuota(c.t, c.HTTP, MasterURL, role, limits)
 }
 
 // Until advances the time until cond is true. The test fails if that takes an hour.

@@ -32,6 +32,9 @@ type outcome struct {
 	// Served is the total number of seconds for which instances served until windowEnd.
 	Served int `json:"served"`
 
+	// Outage is the number of seconds for which no instance served until windowEnd.
+	Outage int `json:"outage,omitempty"`
+
 	// Misplaced is the number of web's tasks that were launched in violation of their constraint.
 	Misplaced int `json:"misplaced,omitempty"`
 
@@ -114,15 +117,21 @@ func (o *outcome) measureService(s scenario, tasks []*Task) {
 	slices.SortFunc(changes, time.Time.Compare)
 
 	o.Fewest = len(runs)
-	var served time.Duration
+	var served, outage time.Duration
 	for i, at := range changes {
 		count := len(servingAt(runs, at))
 		o.Fewest = min(o.Fewest, count)
-		if at.Before(windowEnd) {
-			served += time.Duration(count) * changes[i+1].Sub(at)
+		if !at.Before(windowEnd) {
+			continue
+		}
+		period := changes[i+1].Sub(at)
+		served += time.Duration(count) * period
+		if count == 0 {
+			outage += period
 		}
 	}
 	o.Served = wholeSeconds(served)
+	o.Outage = wholeSeconds(outage)
 
 	serving := servingAt(runs, now)
 	for _, isNew := range serving {

@@ -37,10 +37,6 @@ var recorderFiles = []string{
 	"compare_outcome_test.go",
 	"compare_record_test.go",
 	"main_test.go",
-
-	// The simulated agent of 0.13 cannot drop tasks.
-	"agent.go",
-	"defect.go",
 }
 
 // comparisonAttempts is how often a scenario must end worse in a row. The release may have had a rare outcome
@@ -53,12 +49,16 @@ func TestNoWorseThanRelease(t *testing.T) {
 	if *transcript.Rewrite {
 		recordRelease(t, release)
 	}
+	var total totals
 	for _, r := range loadRecordings(t, release) {
 		t.Run(fmt.Sprint(r.Seed), func(t *testing.T) {
 			c := comparison{scenario: generateScenario(r.Seed), release: release.String()}
 			var harms []harm
-			for range comparisonAttempts {
+			for attempt := range comparisonAttempts {
 				c.got = c.play(t)
+				if attempt == 0 {
+					total.add(r.Outcomes[0], c.got)
+				}
 				harms = c.fewestHarms(r.Outcomes)
 				if len(harms) == 0 {
 					return
@@ -67,6 +67,42 @@ func TestNoWorseThanRelease(t *testing.T) {
 			t.Errorf("worse than with release %s: %q\n%s\ngot:  %+v\nwant: %+v", release, harms, c.scenario, c.got, r.Outcomes)
 		})
 	}
+	t.Logf("%d scenarios, with %d releases that at least one version deploys", total.scenarios, total.working)
+	t.Logf("with %s: %v", release, total.released)
+	t.Logf("with the tree: %v", total.tree)
+}
+
+// totals sums up the first run of each scenario with each version, including the accepted harms.
+type totals struct {
+	scenarios      int
+	working        int // scenarios in which either version has deployed the release
+	released, tree versionTotals
+}
+
+type versionTotals struct {
+	failed int // working releases whose command has failed
+	outage int // the sum of outcome.Outage
+}
+
+func (t *totals) add(released, tree outcome) {
+	t.scenarios++
+	works := released.hasDeployed() || tree.hasDeployed()
+	if works {
+		t.working++
+	}
+	t.released.add(released, works)
+	t.tree.add(tree, works)
+}
+
+func (v *versionTotals) add(o outcome, works bool) {
+	v.outage += o.Outage
+	if works && o.Status != 0 {
+		v.failed++
+	}
+}
+
+func (v versionTotals) String() string {
+	return fmt.Sprintf("%d of those releases fail, and nothing serves for %d s in all scenarios", v.failed, v.outage)
 }
 
 // fewestHarms compares c.got with each outcome of the release, and returns the shortest list of harms that are

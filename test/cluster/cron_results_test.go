@@ -38,17 +38,18 @@ func TestFailingCronJobs(t *testing.T) {
 	const often = "cron_schedule: '*/10 * * * *', "
 	const rarely = "cron_schedule: '10,30 * * * *', "
 	const skip = "cron_collision_policy: skip, "
+	const kill = "cron_collision_policy: kill, "
 	tooLarge := taskOf("cpu: 64", "cmdline: run")
 	jobs := map[string]struct{ fields, problem string }{
 		"fails":     {often + batchOf("exit=1s status=1"), "failed"},
-		"killed":    {often + batchOf(""), "was killed because the next run was due"},
+		"killed":    {often + kill + batchOf(""), "was killed because the next run was due"},
 		"hangs":     {often + skip + batchOf(""), "has not finished"},
 		"queues":    {often + "cron_collision_policy: queue, " + batchOf(""), "has not finished"},
 		"pending":   {often + skip + tooLarge, "has not finished"},
 		"corrected": {often + skip + tooLarge, ""},
 		"paused":    {often + batchOf(""), ""},
-		"stopped":   {rarely + batchOf(""), ""},
-		"replaced":  {"cron_schedule: '10 * * * *', " + batchOf(""), ""},
+		"stopped":   {rarely + kill + batchOf(""), ""},
+		"replaced":  {"cron_schedule: '10 * * * *', " + kill + batchOf(""), ""},
 		"skipped":   {rarely + skip + batchOf(""), ""},
 		"weekly":    {"cron_schedule: '10 0 * * 6', " + batchOf("exit=1m"), ""},
 		"new":       {"cron_schedule: '@weekly', " + batchOf(""), ""},
@@ -202,7 +203,7 @@ func TestFiveWeeksOfCronRuns(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
 		for _, c := range jobs {
 			c.exits = map[*cluster.Task]string{}
-			f.Dewar("job", "run", f.JobFile(c.name, fmt.Sprintf("instances: 2, cron_schedule: %q, %s", c.schedule, batchOf(""))))
+			f.Dewar("job", "run", f.JobFile(c.name, fmt.Sprintf("instances: 2, cron_schedule: %q, cron_collision_policy: kill, %s", c.schedule, batchOf(""))))
 		}
 		checkAfter := func(d time.Duration) {
 			time.Sleep(d)
@@ -230,7 +231,7 @@ func TestFiveWeeksOfCronRuns(t *testing.T) {
 			f.Dewar("cluster", "backup", backup)
 			peakSize[day/7] = max(peakSize[day/7], must(os.Stat(backup)).Size())
 			if day == 9 { // a run is in progress, and its failure is over two days old
-				f.Dewar("cluster", "restore", backup)
+				f.Dewar("cluster", "restore", "--yes", backup)
 				checkAfter(time.Minute)
 			}
 			f.Nodes[0].Kill()

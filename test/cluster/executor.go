@@ -146,7 +146,7 @@ func (e *executorLoop) readTask() session.Event {
 		Grace:           time.Duration(r.DeclaredGrace()),
 		StopTimeout:     time.Duration(r.Grace),
 		ShutdownDelay:   time.Duration(r.ShutdownDelay),
-		PromptReadiness: r.PromptReadiness || t.Host.cluster.config.PromptReadiness,
+		PromptReadiness: r.PromptReadiness,
 	}
 }
 

@@ -33,7 +33,7 @@ var (
 		"dewar cron start www/prod/c|dewar cron pause www/prod/c|dewar cron resume www/prod/c|request POST /v1/jobs/www/prod/c/cron/deschedule",
 		"dewar cluster drain HOST|dewar cluster drain HOST|dewar cluster drain HOST --timeout 1m|dewar cluster drain HOST --timeout 0 --until 5m|dewar cluster activate HOST",
 		"dewar volume rm --yes KEY/INDEX|dewar volume rm --yes --abandon KEY/INDEX|use NAME",
-		"dewar cluster backup BACKUP|dewar cluster restore BACKUP|dewar volume create KEY|dewar volume create --all",
+		"dewar cluster backup BACKUP|dewar cluster restore --yes BACKUP|dewar volume create KEY|dewar volume create --all",
 		"advise NAME", "coordinator denies|coordinator allows",
 		"hang NAME/INDEX|hang NAME|sick NAME/INDEX|sick NAME|exit NAME/INDEX|exit NAME|lose-shim NAME/INDEX|unready NAME/INDEX|unready NAME|flap NAME/INDEX",
 		"crash HOST LATER|partition HOST LATER|recover HOST|renew HOST|orphan HOST|unmount HOST LATER|unmount HOST missing LATER",
@@ -49,7 +49,7 @@ const (
 	constraints = `constraints: {host: "limit:1"}|constraints: {rack: "limit:2"}|constraints: {rack: r1}`
 	policies    = `sla_policy: {count: 2}|sla_policy: {count: 1, duration: 40s}|sla_policy: {percentage: 60}|sla_policy: {coordinator_url: "` + CoordinatorURL + `", status_key: drain}`
 	storage     = "storage=100MB|storage=200MB"
-	batch       = `max_task_failures: 1|max_task_failures: 3|cron_schedule: "*/5 * * * *"|cron_schedule: "*/5 * * * *", cron_timezone: Asia/Tokyo, cron_collision_policy: skip, misfire: skip|cron_schedule: "*/5 * * * *", cron_collision_policy: queue`
+	batch       = `max_task_failures: 1|max_task_failures: 3|cron_schedule: "*/5 * * * *", cron_collision_policy: kill|cron_schedule: "*/5 * * * *", cron_timezone: Asia/Tokyo, cron_collision_policy: skip, misfire: skip|cron_schedule: "*/5 * * * *"`
 	defects     = "ready=never|exit=2s|exit=25s|exit=90s|exit=3s on=host1|hang=30s|hang=3m|lose-shim=4s|lose-shim=20s|sidecar=1s|sidecar=30s"
 )
 
@@ -103,7 +103,7 @@ const backlog = "dewar job create 0 {instances: 20} cpu=1.9 checks=no restart=no
 // endings are sequences of lines that chance rarely produces. Half of the histories whose theme has the
 // part end with them.
 var endings = []struct{ part, lines string }{
-	{"restore", "dewar job scale KEY 9;dewar cluster backup BACKUP;add-host;wait 20s;dewar cluster restore BACKUP"},
+	{"restore", "dewar job scale KEY 9;dewar cluster backup BACKUP;add-host;wait 20s;dewar cluster restore --yes BACKUP"},
 	{"use NAME", "dewar cluster drain HOST --timeout 0;wait 2m;dewar volume rm --yes --abandon KEY/INDEX;wait 20s;dewar cluster activate HOST;wait 20s;use NAME"},
 	{"max_unavailable: 1", "hang NAME;wait 20s;crash HOST;wait 2m"},
 	{"job kill KEY", "dewar job create d {instances: 6, service: true, shutdown_delay: 8m} cpu=1.5;wait 7s;dewar job kill www/prod/d;" +

@@ -46,7 +46,7 @@ func TestForeignCommands(t *testing.T) {
 			"drain host":                 "dewar cluster drain",
 			"get pods -o wide":           "dewar job list",
 			"node status":                "dewar cluster agents",
-			"up -d":                      "dewar run --detach",
+			"up -d":                      "dewar deploy",
 			"job delete web":             "dewar job rm",
 			"job describe web":           "dewar job status",
 			"job init":                   "dewar init --job",

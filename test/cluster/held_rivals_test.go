@@ -35,9 +35,9 @@ func TestHostOfHoldAndOtherUpdates(t *testing.T) {
 		{name: "it fits elsewhere", before: slowOld, after: checked("instances: 1", "7.8", "v2"), prepare: prepare,
 			events: during(updateAPI(checked("instances: 2", "0.5", "v1")), "v1 v1"), took: 2 * time.Minute, readyAtEnd: "v2"},
 		{name: "it has no other host", before: slowOld, after: checked("instances: 1", "7.8", "v2"), prepare: prepare,
-			events: during(updateAPI(checked("instances: 1", "5", "v2")), "v2"), status: 1, readyAtEnd: "v1"},
+			events: during(updateAPI(checked("instances: 1", "5", "v2")), "v1"), took: 2 * time.Minute, readyAtEnd: "v2"},
 		{name: "it adds storage, and has no other host", before: slowOld, after: checked("instances: 1", "7.8", "v2"), prepare: prepare,
-			events: during(updateAPI(stateful("5", "v2")), "v2"), status: 1, readyAtEnd: "v1"},
+			events: during(updateAPI(stateful("5", "v2")), "v1"), took: 2 * time.Minute, readyAtEnd: "v2"},
 	})
 }
 

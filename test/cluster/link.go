@@ -74,6 +74,9 @@ func (e *executorLoop) send(status mesos.TaskStatus) {
 func (e *executorLoop) accept(status mesos.TaskStatus) {
 	t := e.task
 	status.AgentID = t.Host.info.ID
+	if edit := t.Host.cluster.config.EditStatus; edit != nil {
+		edit(&status)
+	}
 	t.update(status)
 	e.enqueue(&executor.Event{Type: executor.Event_ACKNOWLEDGED, Acknowledged: &executor.Event_Acknowledged{TaskID: t.info.TaskID, UUID: status.UUID}})
 }

@@ -104,6 +104,32 @@ func TestCommandsWithoutMajority(t *testing.T) {
 	}
 }
 
+// A script restores nothing without --yes, unless the scheduler is empty.
+func TestRestoreRequiresConfirmation(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		empty, backup := filepath.Join(f.Dir, "empty"), filepath.Join(f.Dir, "backup")
+		f.Dewar("cluster", "backup", empty)
+		f.Dewar("job", "run", f.JobFile("report", "cron_schedule: 0 0 1 6 *, "+batchOf("v1")))
+		f.Dewar("cluster", "backup", backup)
+		f.Dewar("job", "run", f.JobFile("report", "cron_schedule: 0 0 1 6 *, "+batchOf("v2")))
+		f.Dewar("job", "run", f.JobFile("dump", "cron_schedule: 0 0 1 6 *, "+batchOf("v1")))
+		f.create("web", serviceOf(1, "cmdline: serve"))
+		task := f.Tasks(web)[0]
+
+		f.expect(100, "cluster restore "+backup, "removes 2 jobs", "www/prod/dump", "configuration of 1 job", "www/prod/report", task.ID, "use --yes")
+		time.Sleep(time.Minute)
+		f.expect(0, "job list", "www/prod/dump")
+		if !slices.Contains(f.Tasks(web), task) {
+			f.Fatalf("%v was killed without a confirmation", task)
+		}
+
+		f.expect(0, "cluster restore --yes "+empty)
+		f.Until("the task to be killed", func() bool { return len(f.Tasks(web)) == 0 })
+		f.expect(0, "cluster restore "+backup)
+		f.expect(0, "job list", "www/prod/report")
+	})
+}
+
 // A dry run lists exactly the tasks that the restore then kills.
 func TestDryRunPredictsRestore(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
@@ -125,7 +151,7 @@ func TestDryRunPredictsRestore(t *testing.T) {
 		if !slices.Equal(alive(), before) || !strings.Contains(output, "kills 3 running tasks") {
 			f.Fatalf("tasks changed from %v to %v after:\n%s", before, alive(), output)
 		}
-		f.Dewar("cluster", "restore", backup)
+		f.Dewar("cluster", "restore", "--yes", backup)
 		time.Sleep(20 * time.Minute)
 		for _, task := range before {
 			if killed := !slices.Contains(alive(), task); killed != strings.Contains(output, task.ID) {

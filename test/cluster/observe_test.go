@@ -372,7 +372,7 @@ func (h *history) recordTransition(t v1.Task, at time.Time) {
 		h.pendingSince[instance] = at
 	case v1.TaskAssigned:
 		h.chosen[t.ID] = h.choices[instance]
-		if h.status[t.ID] == v1.TaskPending {
+		if previous := h.status[t.ID]; previous == v1.TaskPending || previous == "" { // a restore clears the statuses
 			h.assigned[t.ID] = t
 			if h.drained[t.Host] {
 				h.failf("%s was placed on the drained host %s", t.ID, t.Host)
@@ -433,6 +433,7 @@ func (h *history) refreshJob(j *job, path string) bool {
 	if !h.get(path, &status) || (status.Cron != "" && !h.get(path+"/cron", &cron)) {
 		return false
 	}
+	h.cursor = cmp.Or(h.cursor, status.Cursor) // a restore leaves none, and the next stream must not miss events
 	j.runs = cron.Runs
 	j.wantedBefore = len(j.wanted())
 	j.JobStatus = &status

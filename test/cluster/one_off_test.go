@@ -98,7 +98,7 @@ func TestOneOffInFullCluster(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", "service: true, priority: 5, "+taskOf("cpu: 1.5", "cmdline: serve"))
 		other := f.create("other", "service: true, "+taskOf("cpu: 1.5", "cmdline: serve"))
-		f.expect(111, "job exec --new -i --timeout 30m web -- migrate", "waiting for a host: ", "not enough CPUs", "did not start within 30m")
+		f.expect(111, "job exec --new -i --timeout 30m web -- migrate", "waiting for a host: ", "not enough CPUs", "did not start within 30m", "\ninstance 0: no agent fits")
 		if launches := f.Launches(other); len(launches) != 1 || !launches[0].Ended().IsZero() {
 			f.Errorf("another service was preempted: %v", launches)
 		}

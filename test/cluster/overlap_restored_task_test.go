@@ -66,7 +66,38 @@ func TestRollbackEndsIfRestoredTaskDoesNotStop(t *testing.T) {
 	})
 }
 
-// If the revert kept the unready task of the first update, that would take the place of the old revision.
+// The revert finds two tasks that are starting.
+func TestRevertKeepsStartingTaskOfOverlap(t *testing.T) {
+	needs.Time(t)
+	revert := inSequence(abortUpdate, dewar("job revert "+web))
+	old := restartless(overlapping(), "1", "v1 ready=100s")
+	deployUnready := func(f fixture) {
+		f.Dewar("job", "update", f.JobFile("web", restartless(overlapping(), "1", "v3 ready=never")))
+	}
+	runReleases(t, []release{
+		{name: "it serves until the revert does", prepare: waitFor(time.Minute),
+			before: old, after: restartless(overlapping(), "1", "v2 ready=100s"),
+			events: timeline{80 * time.Second: exitOld, 90 * time.Second: revert, 110 * time.Second: serves("v2"), 250 * time.Second: serves("v1")},
+			status: 1, readyAtEnd: "v1"},
+		{name: "it never serves, on a full host", prepare: waitFor(time.Minute),
+			before: old, after: restartless(overlapping(), "2.5", "v2 ready=never"),
+			events: timeline{80 * time.Second: exitOld, 90 * time.Second: revert, 200 * time.Second: serves("v1")},
+			status: 1, readyAtEnd: "v1"},
+		{name: "it never serves, and the revert is rolled back", prepare: waitFor(time.Minute),
+			before: old, after: overlapUnready,
+			events: timeline{
+				80 * time.Second:  exitOld,
+				90 * time.Second:  revert,
+				100 * time.Second: dewar("job rollback " + web),
+				110 * time.Second: inSequence(abortUpdate, deployUnready),
+				240 * time.Second: serves("v1"),
+				15 * time.Minute:  nil,
+			},
+			status: 1, readyAtEnd: "v1"},
+	})
+}
+
+// The unready task of the first update must not take the place of the old revision.
 func TestOldRevisionReturnsAfterAbortedRevert(t *testing.T) {
 	needs.Time(t)
 	deployUnready := func(f fixture) {

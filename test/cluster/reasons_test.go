@@ -54,7 +54,7 @@ func TestMessageCodesAreReworded(t *testing.T) {
 		f.Dewar("cluster", "activate", "host1")
 		f.awaitRunning(web, 1)
 		f.StopMaster()
-		f.Dewar("cluster", "restore", backup)
+		f.Dewar("cluster", "restore", "--yes", backup)
 		cursor := must(f.Client.JobStatus(f.Context(), web)).Cursor
 		f.StartMaster()
 		time.Sleep(time.Minute)

@@ -202,7 +202,7 @@ func TestRestoreOfBackupWithoutVolume(t *testing.T) {
 			c.Dewar("job", "create", "--wait", file)
 			d := &database{Cluster: c, T: t, first: c.Tasks(dbJob)[0]}
 			d.first.Host.Crash()
-			d.Dewar("cluster", "restore", backup)
+			d.Dewar("cluster", "restore", "--yes", backup)
 			d.Dewar("job", "create", file)
 			time.Sleep(time.Hour)
 			d.wantCause(dbJob, v1.CauseVolumeUnconfirmed, "dewar volume create "+dbJob+"/0")
@@ -220,7 +220,7 @@ func TestRestoreOfBackupWithoutVolume(t *testing.T) {
 func TestNewStorageEntryAfterRestore(t *testing.T) {
 	runDatabase(t, Config{Hosts: 1}, oneVolume, func(d *database) {
 		d.Dewar("cluster", "backup", d.Dir+"/backup")
-		d.Dewar("cluster", "restore", d.Dir+"/backup")
+		d.Dewar("cluster", "restore", "--yes", d.Dir+"/backup")
 		d.Dewar("job", "update", d.JobFile("db", Service("", twoVolumes)))
 		time.Sleep(time.Minute)
 		d.wantCause(dbJob, v1.CauseReserving, "dewar volume create")
@@ -271,7 +271,7 @@ func TestLimitCountsVolumeOfDisplacedInstance(t *testing.T) {
 
 func TestCronRunsShareVolume(t *testing.T) {
 	Run(t, Config{}, func(t *testing.T, c *Cluster) {
-		c.Dewar("job", "create", c.JobFile("db", `cron_schedule: "*/5 * * * *", `+expandTask("restart=no checks=no storage=100MB")))
+		c.Dewar("job", "create", c.JobFile("db", `cron_schedule: "*/5 * * * *", cron_collision_policy: kill, `+expandTask("restart=no checks=no storage=100MB")))
 		time.Sleep(18 * time.Minute)
 		if runs := c.Launches(dbJob); len(runs) != 3 || len(runs[0].Volumes) != 1 || !slices.Equal(runs[0].Volumes, runs[2].Volumes) {
 			t.Errorf("got the tasks %v, want three with the same volume", runs)

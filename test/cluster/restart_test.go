@@ -109,6 +109,23 @@ func TestFailedRestartKeepsOverlappedTask(t *testing.T) {
 	})
 }
 
+// The scheduler restarts while an instance is down.
+func TestBatchRestartContinuesOnceRunning(t *testing.T) {
+	const key = "www/prod/copy"
+	run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {
+		f.Dewar("job", "create", f.JobFile("copy", "instances: 3, "+batchOf("exit=1h stop=4s")))
+		time.Sleep(time.Minute)
+		f.Dewar("job", "restart", key)
+		time.Sleep(2 * time.Second)
+		f.expectLaunches("copy", 3)
+		time.Sleep(5 * time.Second)
+		f.expectLaunches("copy", 4)
+		f.restartNode()
+		f.Until("the restart to end", func() bool { return must(f.Client.JobStatus(f.Context(), key)).Rolling == "" })
+		f.expectLaunches("copy", 6)
+	})
+}
+
 // The process takes 58 of the 60 seconds that a preempted task has to stop.
 func TestPreemptionHonorsShutdownDelay(t *testing.T) {
 	for delay, want := range map[string]time.Duration{"0s": 58 * time.Second, "6s": 64 * time.Second, "8m": 68 * time.Second} {

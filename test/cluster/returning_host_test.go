@@ -10,8 +10,8 @@ import (
 )
 
 // A service has two instances with storage. The host of one returns after an update has skipped it, and its
-// new task fails there. The scheduler cannot tell whether the release or the host is at fault, so any rule
-// that protects the other instance from the former fails a working release because of the latter.
+// new task fails there. The scheduler cannot tell whether the release or the host is at fault, so it keeps
+// the other instance until that task serves, or its host is drained.
 
 const (
 	withLiveness  = ", check: {interval: 1s, tcp: {port: http}}"
@@ -50,20 +50,17 @@ func (f fixture) updateWithoutHost(s storedPair, behavior string) *cluster.Host 
 func TestBadReleaseOnReturningHostIsRolledBack(t *testing.T) {
 	needs.Time(t)
 	const policy = ", sla_policy: {count: 1}"
-	for name, tt := range map[string]struct {
-		service storedPair
-		fewest  int // ready instances at any time; 0 is the known bug
-	}{
-		"no check":                   {storedPair{}, 0},
-		"readiness check":            {storedPair{process: withReadiness}, 0},
-		"liveness check":             {storedPair{process: withLiveness}, 1},
-		"policy":                     {storedPair{job: policy}, 1},
-		"policy and readiness check": {storedPair{job: policy, process: withReadiness}, 1},
+	for name, service := range map[string]storedPair{
+		"no check":                   {},
+		"readiness check":            {process: withReadiness},
+		"liveness check":             {process: withLiveness},
+		"policy":                     {job: policy},
+		"policy and readiness check": {job: policy, process: withReadiness},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 2, SlowRaft: true}, func(f fixture) {
-				f.updateWithoutHost(tt.service, crashesAtStart).Recover()
-				f.keepsReady(tt.fewest, 14*time.Minute)
+				f.updateWithoutHost(service, crashesAtStart).Recover()
+				f.keepsReady(1, 14*time.Minute)
 				if u := f.lastUpdate(web); u.Status != "ROLLED_BACK" {
 					f.Errorf("the update is %s, want ROLLED_BACK", u.Status)
 				}
@@ -73,32 +70,30 @@ func TestBadReleaseOnReturningHostIsRolledBack(t *testing.T) {
 	}
 }
 
-func TestBrokenReturningHostFailsNoRelease(t *testing.T) {
+func TestBrokenReturningHostDelaysRelease(t *testing.T) {
 	needs.Time(t)
+	repair := func(_ fixture, host *cluster.Host) { host.Repair() }
+	drain := func(f fixture, host *cluster.Host) { f.Dewar("cluster", "drain", host.Name) }
 	for name, tt := range map[string]struct {
 		service storedPair
-		repair  bool // after two minutes
+		remedy  func(fixture, *cluster.Host) // after two minutes
 		ready   string
 	}{
-		"no check":        {service: storedPair{}, ready: "v2"},
-		"readiness check": {service: storedPair{process: withReadiness}, ready: "v2"},
-		"startup check":   {service: storedPair{process: withStartup, restartless: true}, repair: true, ready: "v2 v2"},
+		"no check":        {storedPair{}, drain, "v2"},
+		"readiness check": {storedPair{process: withReadiness}, drain, "v2"},
+		"startup check":   {storedPair{process: withStartup, restartless: true}, repair, "v2 v2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 2, SlowRaft: true}, func(f fixture) {
 				host := f.updateWithoutHost(tt.service, "v2 ready=3s")
 				host.Break(cluster.FailingPrograms)
 				host.Recover()
-				if tt.repair {
-					time.Sleep(2 * time.Minute)
-					if got := f.readyVersions(web); got != "v1" {
-						f.Errorf("before the repair, the ready tasks have the versions %q, want v1", got)
-					}
-					host.Repair()
+				time.Sleep(2 * time.Minute)
+				if got := f.readyVersions(web); got != "v1" {
+					f.Errorf("before the remedy, the ready tasks have the versions %q, want v1", got)
 				}
-				if u := f.awaitUpdate(web); u.Status != "ROLLED_FORWARD" {
-					f.Errorf("the update is %s, want ROLLED_FORWARD", u.Status)
-				}
+				tt.remedy(f, host)
+				f.expectUpdateResult("ROLLED_FORWARD")
 				if got := f.readyVersions(web); got != tt.ready {
 					f.Errorf("the ready tasks have the versions %q, want %q", got, tt.ready)
 				}
@@ -114,18 +109,16 @@ func TestWhyKnowsThatHostHasReturned(t *testing.T) {
 		returned  = "has returned, but instance 0 does not serve yet"
 	)
 	for name, tt := range map[string]struct {
-		format string
-		event  func(fixture) // after the host's return
-		want   string
+		event func(fixture) // after the host's return
+		want  string
 	}{
-		"returned":      {"10", waitFor(0), returned},
-		"failover":      {"10", fixture.restartNode, returned},
-		"new agent ID":  {"10", func(f fixture) { f.Tasks(web)[0].Host.OrphanTasks() }, returned},
-		"crashed again": {"10", crashFirstHost, mayBeDead},
-		"format 9":      {"9", waitFor(0), mayBeDead}, // 0.13 must be able to print the stored failure
+		"returned":      {waitFor(0), returned},
+		"failover":      {fixture.restartNode, returned},
+		"new agent ID":  {func(f fixture) { f.Tasks(web)[0].Host.OrphanTasks() }, returned},
+		"crashed again": {crashFirstHost, mayBeDead},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, cluster.Config{Hosts: 2, SlowRaft: true, Flags: []string{"--max-log-format=" + tt.format}}, func(f fixture) {
+			run(t, cluster.Config{Hosts: 2, SlowRaft: true}, func(f fixture) {
 				host := f.updateWithoutHost(storedPair{process: withLiveness}, crashesAtStart)
 				f.expect(0, "job why "+web, mayBeDead)
 				host.Recover()

@@ -9,7 +9,7 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-func TestRevertSkipsUndoneRelease(t *testing.T) {
+func TestRevertRejectsUndoneRelease(t *testing.T) {
 	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		report := func(version string) string {
@@ -21,44 +21,35 @@ func TestRevertSkipsUndoneRelease(t *testing.T) {
 		// After this, the undo of api is no longer its current revision.
 		f.expect(0, "job run "+f.appFile(versioned("api", 2, "v1", ""), report("v1"), versioned("other", 1, "v3", "")))
 
-		f.expect(0, "job revert --wait www/prod/*")
+		f.expect(5, "job revert --wait www/prod/*")
 		f.expectVersions(map[string]string{"web": "v1", "api": "v1 v1", "report": "v1", "other": "v1"}, "the revert")
 		for _, key := range []string{web, "www/prod/api", "www/prod/report"} {
 			for _, flags := range []string{"", "--dry-run "} {
-				f.expect(0, "job revert "+flags+key, "skipped", "--to 2")
-				f.expect(0, "job revert --json "+flags+key, `"unchanged":true`)
+				f.expect(5, "job revert "+flags+key, "--to", "2 (undone by --atomic), 1")
 			}
-			// Scripts find the same keys as for any other revert that changes nothing.
-			f.expect(0, "job revert --json "+key, `"revision":`)
-			f.expect(0, "job revert --json --dry-run "+key, `"reverts_to":`, `"lines":[]`)
 			f.expect(0, "job revisions "+key, "undone by --atomic")
 			output := f.Dewar("job", "revisions", key) + f.Dewar("job", "revisions", "--json", key)
 			if strings.Contains(output, "default for revert") || strings.Contains(output, "revert_target") {
-				t.Errorf("the revisions name a default that a revert skips:\n%s", output)
+				t.Errorf("the revisions name a default that a revert rejects:\n%s", output)
 			}
 		}
 
-		// Exit status 0 would hide that this canary still runs.
 		f.expect(6, "job run "+f.appFile(versioned("api", 2, "v4", "canary: 1")))
 		f.expect(5, "job revert www/prod/api", "dewar job rollback")
 
 		f.expect(0, "job revert --wait --to 2 "+web)
 		f.expectTasks("web", 1, "v2")
-		for _, want := range []string{"v1", "v2"} { // a user's own revert can be reverted
-			f.expect(0, "job revert --wait "+web)
-			f.expectTasks("web", 1, want)
-		}
 	})
 }
 
-func TestRevertSkipsUndoneCronReleaseAfterResize(t *testing.T) {
+func TestRevertRejectsUndoneCronReleaseAfterResize(t *testing.T) {
 	for name, resize := range map[string]string{"plain resize": "job run ", "atomic resize": "job run --atomic "} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 				f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
 				f.expect(1, "job run --atomic "+f.appFile(nightly(1, "v2"), "smoke, "+batchOf("exit=1s status=1")))
 				f.expect(0, resize+f.appFile(nightly(2, "v1")))
-				f.expect(0, "job revert www/prod/report")
+				f.expect(5, "job revert www/prod/report", "would change nothing")
 				f.expect(0, "cron start www/prod/report")
 				time.Sleep(10 * time.Second)
 				f.expectTasks("report", 2, "v1")
@@ -85,17 +76,5 @@ func TestUndoneCronReleaseSucceedsLater(t *testing.T) {
 			f.expectTasks("report", 1, attempt.want)
 			time.Sleep(time.Hour)
 		}
-	})
-}
-
-func TestSkippedRevertNamesPreviousRelease(t *testing.T) {
-	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-		for _, version := range []string{"v1", "v2"} {
-			f.expect(0, "job run "+f.appFile(versioned("web", 1, version, "")))
-			f.expect(1, "job run --atomic "+f.appFile(versioned("web", 1, "bad", ""), "smoke, "+batchOf("exit=1s status=1")))
-		}
-		f.expect(0, "job revert "+web, "again, specify --to 5", "before the current one, specify --to 1")
-		f.expect(0, "job revert --wait --to 1 "+web)
-		f.expectTasks("web", 1, "v1")
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-// An update adds storage and CPUs, so that one new task takes the capacity of both old ones.
+// An update adds storage and CPUs, so that only one new task fits. Its reservation leaves too little for an old one.
 func TestRollbackReleasesReservation(t *testing.T) {
 	needs.Time(t)
 	for name, tt := range map[string]struct {
@@ -35,7 +35,11 @@ func TestRollbackReleasesReservation(t *testing.T) {
 					f.Dewar("job", "create", f.JobFile("rival", sized("instances: 1", 2.5, "")))
 					time.Sleep(time.Second)
 				}
-				service := strings.Replace(cluster.Service("v2 "+tt.behavior, withData), "cpu: 1,", "cpu: 3.5,", 1)
+				size := "cpu: 2.5," // it must fit beside the other instance, unless the update removes that
+				if tt.instances == 1 {
+					size = "cpu: 3.5,"
+				}
+				service := strings.Replace(cluster.Service("v2 "+tt.behavior, withData), "cpu: 1,", size, 1)
 				v2 := fmt.Sprintf("instances: %d, update_config: {start_timeout: 1m, %s}, %s", tt.instances, tt.settings, service)
 				f.expect(1, "job update --wait "+f.JobFile("web", v2), "ROLLED_BACK")
 				f.expectVersion(2, "v1")

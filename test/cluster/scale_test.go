@@ -53,7 +53,39 @@ func TestStopWaitsForEveryTask(t *testing.T) {
 
 		f.expect(0, "job start --wait "+web)
 		f.Tasks(web)[0].Host.Partition()
-		f.expect(0, "job stop --wait "+web, "is lost; if host")
+		f.expect(4, "job stop --wait "+web, "is lost; if host")
+	})
+}
+
+func TestStopFailsUntilHostReturns(t *testing.T) {
+	run(t, cluster.Config{Nodes: 1, Hosts: 2}, func(f fixture) {
+		f.expect(0, "job run "+f.JobFile("web", cluster.Service("v1")))
+		host := f.Tasks(web)[0].Host
+		host.Partition()
+		stop, lost := "job stop --wait "+web, "if host "+host.Name+" is only unreachable"
+		f.expect(4, stop, lost)
+		f.expect(4, stop, lost)
+		f.restartNode() // the master does not repeat the loss
+		time.Sleep(10 * time.Minute)
+		f.expect(4, stop, lost)
+		f.expectTasks("web", 1, "v1")
+
+		host.Recover()
+		time.Sleep(time.Minute)
+		f.expect(0, stop)
+		f.expectTasks("web", 0, "")
+	})
+}
+
+// The task stays LOST, but its host has shown that it is gone.
+func TestStopSucceedsAfterLostHostHasRebooted(t *testing.T) {
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		f.expect(0, "job run "+f.JobFile("web", cluster.Service("v1")))
+		f.Hosts[0].Crash()
+		f.expect(4, "job scale --wait "+web+" 0", "is lost")
+		f.Hosts[0].Recover()
+		time.Sleep(6 * time.Minute)
+		f.expect(0, "job stop --wait "+web)
 	})
 }
 
@@ -236,7 +268,7 @@ func TestWhyExpectsNoReadinessBeforeFirstCronRun(t *testing.T) {
 	})
 }
 
-func TestStopWarnsOfTaskOnUnreachableHost(t *testing.T) {
+func TestStopFailsForTaskOnUnreachableHost(t *testing.T) {
 	for name, command := range map[string]string{"stop": "job stop --wait " + web, "scale": "job scale --wait " + web + " 0"} {
 		for _, delay := range []time.Duration{0, 3 * time.Minute} { // after the latter, the task has been replaced
 			t.Run(fmt.Sprintf("%s after %v", name, delay), func(t *testing.T) {
@@ -244,7 +276,7 @@ func TestStopWarnsOfTaskOnUnreachableHost(t *testing.T) {
 					host := f.awaitRunning(f.create("web", serviceOf(1, "cmdline: serve")), 1)[0].Host
 					host.Partition()
 					time.Sleep(delay)
-					f.expect(0, command, "is lost; if host "+host.Name)
+					f.expect(4, command, "is lost; if host "+host.Name)
 				})
 			})
 		}

@@ -34,7 +34,7 @@ func TestCommandsWithSilentFirstNode(t *testing.T) {
 		backup := filepath.Join(f.Dir, "backup")
 		for _, command := range []string{
 			"job list", "job status web", "job why web", "job scale web 2", "cluster status", "cluster agents",
-			"cluster backup " + backup, "cluster restore " + backup,
+			"cluster backup " + backup, "cluster restore --yes " + backup,
 		} {
 			start := time.Now()
 			output := f.Dewar(strings.Fields(command)...)

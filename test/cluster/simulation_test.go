@@ -157,7 +157,7 @@ func TestEveryJobFieldIsGenerated(t *testing.T) {
 	for _, value := range []any{task.Job{}, task.UpdateConfig{}, task.SLAPolicy{}, task.PartitionPolicy{}, task.RestartBudget{}} {
 		for field := range reflect.TypeOf(value).Fields() {
 			name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-			if !strings.Contains(text, " "+name+":") && !strings.Contains(text, "{"+name+":") {
+			if name != "-" && !strings.Contains(text, " "+name+":") && !strings.Contains(text, "{"+name+":") {
 				t.Errorf("no history sets %s of %T; add it to a feature", name, value)
 			}
 		}

@@ -189,11 +189,16 @@ const executorCPUs = 0.01
 
 // lacks returns the veto code for what a host lacks for a task of an instance, or "". Tasks for which
 // occupies is false do not count. Only CPUs and fixed ports are ever scarce.
-func (h *history) lacks(host *Host, key string, instance int, c *task.Job, occupies func(*Task) bool) (codes []string) {
+func (h *history) lacks(host *Host, key string, instance int, c *task.Job, occupies func(*Task) bool) []string {
+	return h.lacksBeside(host.reserved, host, key, instance, c, occupies)
+}
+
+// lacksBeside is like lacks, for a host that has only the given reservations.
+func (h *history) lacksBeside(reserved []mesos.Resource, host *Host, key string, instance int, c *task.Job, occupies func(*Task) bool) (codes []string) {
 	own := instanceKey(key, instance)
 	var used []*mesos.Resource
-	for i := range host.reserved {
-		if r := &host.reserved[i]; owner(r) != own {
+	for i := range reserved {
+		if r := &reserved[i]; owner(r) != own {
 			used = append(used, r)
 		}
 	}

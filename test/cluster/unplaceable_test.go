@@ -41,9 +41,9 @@ func TestUnplaceableUpdateIsRolledBack(t *testing.T) {
 		{name: "constraint", instances: "4", fields: typo, cpu: 1, minReady: 4},
 		{name: "too large with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 9, minReady: 4},
 		{name: "too large in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 9, minReady: 4},
-		{name: "all without capacity", instances: "all", cpu: 3, minReady: 3},
-		{name: "no capacity, with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 3, minReady: 1},
-		{name: "no capacity, in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 3, minReady: 1},
+		{name: "all without capacity", instances: "all", cpu: 3, minReady: 4},
+		{name: "no capacity, with max_failures", instances: "4", fields: ", update_config: {max_failures: 2}", cpu: 3, minReady: 4},
+		{name: "no capacity, in batches", instances: "4", fields: ", update_config: {batch_sizes: [1, 2], max_failures: 1}", cpu: 3, minReady: 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 4}, func(f fixture) {
@@ -63,7 +63,7 @@ func TestCapacityForRollbackSurvivesFailover(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", sized("instances: 1", 1, "v1"))
 		f.addRival()
-		f.Dewar("job", "update", f.JobFile("web", sized("instances: 1", 3, "v2")))
+		f.Dewar("job", "update", f.JobFile("web", checked("instances: 1", "0.1", "v2 ready=never")))
 		time.Sleep(8 * time.Minute)
 		f.restartNode() // start_timeout starts over
 		f.awaitUpdate(web)
@@ -75,10 +75,10 @@ func TestCapacityForRollbackIsReleased(t *testing.T) {
 	for _, cause := range []string{"pause", "abort", "preemptor"} {
 		t.Run(cause, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-				f.create("filler", sized("tier: preferred", 1.1, ""))
+				f.create("filler", sized("tier: preferred", 1, "")) // the rival fits once one instance's capacity is released
 				f.create("web", sized("instances: 2", 1.4, "v1"))
 				f.Dewar("job", "create", f.JobFile("rival", sized("instances: 1", 1.4, "")))
-				f.Dewar("job", "update", f.JobFile("web", sized("instances: 2, update_config: {max_failures: 1}", 3.5, "v2")))
+				f.Dewar("job", "update", f.JobFile("web", checked("instances: 2, update_config: {max_failures: 1}", "0.1", "v2 ready=never")))
 				time.Sleep(15 * time.Minute) // one instance has failed, and the other is in flight
 				f.expectTasks("rival", 0, "")
 
@@ -168,7 +168,7 @@ func TestUnplaceableWarning(t *testing.T) {
 		f.StopMaster()
 		f.StartMaster()
 		time.Sleep(time.Minute)
-		f.expectNoHostWarning("job diff "+tooLarge, "") // host2 has tasks, but its size is unknown
+		f.expectNoHostWarning("job diff "+tooLarge, "not enough CPUs") // host2 has tasks, but the master does not list it
 	})
 }
 

@@ -9,8 +9,9 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
+// overlappingService tolerates one instance that does not serve, so that only its policy can block an update.
 func overlappingService(instances int, policy string) string {
-	const config = "update_config: {sla_aware: true, overlap: true, batch_size: 3, start_timeout: 1m}"
+	const config = "update_config: {sla_aware: true, overlap: true, batch_size: 3, start_timeout: 1m, max_failures: 1}"
 	return fmt.Sprintf("instances: %d, %s, %s %s", instances, config, policy, cluster.Service("v1"))
 }
 
@@ -163,6 +164,25 @@ func TestOverlapScaleDownKeepsLastKnownInstance(t *testing.T) {
 				f.expectVersion(1, "v1")
 				f.keepsReady(1, 15*time.Minute)
 			})
+		})
+	}
+}
+
+func TestUpdateObeysPolicyByDefault(t *testing.T) {
+	for settings, want := range map[string]int{"": 2, ", sla_aware: false": 0} {
+		run(t, cluster.Config{}, func(f fixture) {
+			job := "instances: 3, sla_policy: {count: 2}, update_config: {watch: 1s, batch_size: 3" + settings + "}, "
+			f.create("web", job+cluster.Service("v1"))
+			f.Dewar("job", "update", f.JobFile("web", job+cluster.Service("v2 ready=5s")))
+			fewest := 3
+			f.Until("the end of the update", func() bool {
+				fewest = min(fewest, f.countReady(web))
+				return f.lastUpdate(web).Over
+			})
+			if fewest != want {
+				f.Errorf("with %q, at least %d instances were ready, want %d", settings, fewest, want)
+			}
+			f.expectVersion(3, "v2")
 		})
 	}
 }

@@ -153,10 +153,11 @@ func TestRestoreUndoesAbandon(t *testing.T) {
 		d.Dewar("cluster", "drain", "--wait", d.first.Host.Name)
 		d.Dewar("volume", "rm", "--abandon", "--yes", dbJob+"/0")
 		newer := d.awaitSuccessor(d.first)
-		d.Dewar("cluster", "restore", backup)
+		d.Dewar("cluster", "restore", "--yes", backup)
+		d.awaitListed(newer.Volumes[0])
+		d.Dewar("volume", "use", "--yes", d.first.Volumes[0])
 		restored := d.awaitSuccessor(newer)
 		d.wantVolumes(restored, d.first.Volumes)
-		d.awaitListed(newer.Volumes[0])
 
 		// An adopted volume does not take the place of an abandoned one either.
 		d.Dewar("cluster", "drain", "--wait", restored.Host.Name)

@@ -2,6 +2,7 @@ package deployments
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -10,8 +11,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // workInterval is the time between two records of an app that works.
@@ -41,6 +45,9 @@ func perform(action, value string) error {
 	switch action {
 	case "listen":
 		return listen(value, func(http.ResponseWriter, *http.Request) {})
+	case "share": // the value is an address
+		_, err := listenShared(value)
+		return err
 	case "listen-once": // later requests fail slowly
 		var requests atomic.Int64
 		return listen(value, func(w http.ResponseWriter, _ *http.Request) {
@@ -81,6 +88,21 @@ func listen(port string, handler http.HandlerFunc) error {
 	}
 	go http.Serve(listener, handler)
 	return nil
+}
+
+// listenShared answers HTTP requests on a socket with SO_REUSEPORT, until that is closed.
+func listenShared(address string) (net.Listener, error) {
+	config := net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) error {
+		var optionErr error
+		err := conn.Control(func(fd uintptr) { optionErr = unix.SetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_REUSEPORT, 1) })
+		return errors.Join(err, optionErr)
+	}}
+	listener, err := config.Listen(context.Background(), "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	go http.Serve(listener, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	return listener, nil
 }
 
 // recordWork appends the app's version to the file "work".

@@ -1,6 +1,6 @@
 package deployments
 
-// daemon is like process, but without a min_duration, which would make the task periodic.
+// daemon is like process, but without a min_duration, which would let it exit.
 func daemon(name, cmdline, fields string) release {
 	return release("{name: " + name + ", restart: always, backoff: {max: 1s}, cmdline: '" + cmdline + "', " + fields + "},")
 }
@@ -8,16 +8,7 @@ func daemon(name, cmdline, fields string) release {
 // sideJob fails after six seconds. Its retry is due just after the default timeout of these tests.
 const sideJob release = "{name: report, restart: always, min_duration: 2m, cmdline: 'sleep 6; exit 1'},"
 
-var (
-	steadyServer = daemon("web", "exec app "+openPort+" work", httpCheck)
-
-	// An outage drains this server until its next start.
-	drainedServer = daemon("web", "rm -f $SHARED/outage; exec app work",
-		"check: {role: readiness, interval: 500ms, timeout: 10s, initial_interval: 0s, shell: 'test ! -e $SHARED/outage'}")
-
-	// In an outage, this worker crashes four seconds after each start.
-	mailer = daemon("mail", "while sleep 4; do test ! -e $SHARED/outage || exit 1; done", "after: [{process: web, when: healthy}]")
-)
+var steadyServer = daemon("web", "exec app "+openPort+" work", httpCheck)
 
 // crashesOnce returns a worker whose first run fails after some seconds.
 func crashesOnce(seconds string) release {
@@ -31,29 +22,49 @@ func passesOnce(fields string) release {
 
 // changes replace version 1 with a different version 2, on a host.
 var changes = []changeRow{
-	{name: "usage after a drained server", previous: drainedServer, awaited: "unhealthy", release: usage, want: undone},
-	{name: "limit: poller after a drained server", previous: drainedServer, awaited: "unhealthy", release: poller, want: undone},
 	{
 		name:     "usage after a step with min_duration",
 		previous: server,
 		release:  "{name: migrate, min_duration: 5s, cmdline: 'true'}, {name: web, after: [migrate], restart: always, argv: [echo, usage]}",
-		want:     outcome{message: "warning: every run of web has exited at once"},
-	},
-	{
-		name:     "hotfix beside a crash loop",
-		previous: steadyServer + mailer,
-		awaited:  "crash loop",
-		release:  steadyServer + mailer,
-		options:  options{watch: "16s"},
-		want:     outcome{works: "2", message: "warning: mail has failed"},
-	},
-	{
-		name:     "hotfix beside a crash loop breaks the server",
-		previous: steadyServer + mailer,
-		awaited:  "crash loop",
-		release:  daemon("web", "rm -f $SHARED/outage; exec app "+openPort+" sleep=4s crash", httpCheck) + mailer,
-		options:  long,
 		want:     undone,
+	},
+	{
+		name:     "process that has succeeded before fails after the watch",
+		previous: migratedServer,
+		release:  server + "{name: migrate, after: [{process: web, when: healthy}], cmdline: app sleep=8s crash}",
+		want:     undone,
+	},
+	{
+		name:     "step outlasts the timeout",
+		previous: server,
+		release:  server + smokeTest("idle", "max_runtime: 1h"),
+		options:  options{timeout: "20s"},
+		want:     outcome{status: 1, works: "1", message: "raise --timeout"},
+	},
+	{
+		name:     "process that has succeeded before outlasts the timeout",
+		previous: migratedServer,
+		release:  server + "{name: migrate, cmdline: app idle}",
+		options:  options{timeout: "20s"},
+		want:     outcome{status: 1, works: "1", message: "give it a restart policy"},
+	},
+	{
+		name:     "worker that has succeeded before gets a restart policy",
+		previous: "{name: worker, argv: [echo, usage]}, {name: web, after: [worker], cmdline: exec app work}",
+		release:  server + "{name: worker, restart: on-failure, cmdline: exec app idle}",
+		want:     deployed,
+	},
+	{
+		name:     "process that was still running before fails as a step after the watch",
+		previous: server + "{name: smoke, cmdline: app idle}",
+		release:  server + smokeTest("sleep=8s crash", "max_runtime: 5m"),
+		want:     undone,
+	},
+	{
+		name:     "check stops a server that has never passed a probe",
+		previous: server,
+		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app idle; exec app "+openPort+" work", "check: {interval: 500ms, initial_interval: 1s, tcp: {port: http}}"),
+		want:     outcome{status: 1, works: "1", message: "web gets no second try"},
 	},
 	{
 		name:     "warm-up needs its retries",
@@ -77,18 +88,18 @@ var changes = []changeRow{
 		want:     outcome{works: "2", message: "warning: report has failed"},
 	},
 	{
-		name:     "steady worker with a long min_duration crashes",
-		previous: server + "{name: report, restart: always, min_duration: 30s, cmdline: exec app idle}",
-		release:  server + "{name: report, restart: always, min_duration: 30s, backoff: {max: 30s}, cmdline: app sleep=5s crash}",
-		options:  options{watch: "20s", timeout: "35s"},
-		want:     undone,
-	},
-	{
 		name:     "server keeps exiting with 0",
 		previous: steadyServer,
 		release:  daemon("web", "exec app "+openPort+" sleep=4s", httpCheck),
 		options:  long,
 		want:     outcome{status: 1, works: "1", message: "web exited with status 0 after"},
+	},
+	{
+		name:     "worker with a check keeps exiting with 0",
+		previous: steadyServer,
+		release:  steadyServer + daemon("worker", "touch up; sleep 4", "check: {"+patient+", file: {path: up, max_age: 1h}}"),
+		options:  long,
+		want:     outcome{status: 1, works: "1", message: "failed its watch: worker exited with status 0 after"},
 	},
 	{
 		name:     "server exits with 0 once",
@@ -102,7 +113,7 @@ var changes = []changeRow{
 		previous: steadyServer,
 		release:  daemon("web", "test $DEWAR_RUN = 0 && exec app "+openPort+" sleep=10s; exec app work", httpCheck),
 		options:  options{watch: "30s", timeout: "30s"},
-		want:     outcome{works: "2", message: "exited with status 0, and no watch has passed"},
+		want:     outcome{status: 1, works: "1", message: "must set min_duration"},
 	},
 	{
 		name:     "server with min_duration exits with 0 regularly",
@@ -130,6 +141,6 @@ var changes = []changeRow{
 		previous: server,
 		release:  passesOnce("interval: 1s, initial_interval: 5m"),
 		options:  options{timeout: "25s"},
-		want:     outcome{status: 1, works: "1", message: "kept failing until the timeout"},
+		want:     outcome{status: 1, works: "1", message: "failed its watch: check web/liveness kept failing"},
 	},
 }

@@ -4,9 +4,8 @@
 // The test asserts the exit status, and which version does work afterward, by the workload's own
 // account. The healthy rows also run with the last release of Dewar.
 //
-// The rows of changes_test.go are about the verdict on a host, which compares a release with the
-// previous one. That verdict is frozen, so a workload that it misjudges gets a row named "limit",
-// and no rule. To run one row:
+// The rows of changes_test.go and occupied_test.go are only deployed on a host. A workload that the
+// verdict misjudges gets a row named "limit". To run one row:
 //
-//	go test ./test/deployments -run 'Releases/tree/host/poller$'
+//	go test ./test/deployments -run 'Releases/tree/host/batch_task$'
 package deployments

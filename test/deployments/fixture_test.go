@@ -139,9 +139,6 @@ func (s *service) deploy(version string, r release, opts options, want outcome) 
 	if status != want.status {
 		s.t.Fatalf("version %s: exit status %d, want %d", version, status, want.status)
 	}
-	if want.warning && !strings.Contains(output, "\nwarning: ") {
-		s.t.Errorf("version %s: no warning", version)
-	}
 	if !strings.Contains(output, want.message) {
 		s.t.Errorf("version %s: the output lacks %q", version, want.message)
 	}
@@ -157,14 +154,6 @@ func (s *service) deploy(version string, r release, opts options, want outcome) 
 	if wait.Poll(4*workInterval, func() bool { return s.workers() != want.works }) {
 		s.t.Fatalf("after deploying version %s, the versions that work are %q, want %q", version, s.workers(), want.works)
 	}
-}
-
-// awaitStatus waits until the status of the service on a host contains text.
-func (s *service) awaitStatus(text string) {
-	wait.Until(s.t, text, func() bool {
-		_, output := s.dewar("status", s.name)
-		return strings.Contains(output, text)
-	})
 }
 
 func (s *service) forgetWork() { must(s.t, os.WriteFile(filepath.Join(s.shared, "work"), nil, 0o644)) }

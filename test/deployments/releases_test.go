@@ -2,8 +2,6 @@ package deployments
 
 import (
 	"cmp"
-	"os"
-	"path/filepath"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -39,10 +37,6 @@ type changeRow struct {
 	release  release
 	options  options
 	want     outcome
-
-	// awaited is a text in the status of the previous task. If it is set, the file $SHARED/outage is
-	// created, and the replacement begins when the text appears.
-	awaited string
 }
 
 // options are the settings of a deployment: flags on a host, and the job's fields in a cluster.
@@ -58,7 +52,6 @@ type outcomes struct{ first, replacement outcome }
 type outcome struct {
 	status  int
 	works   string // the version that does work afterward; "" if none does
-	warning bool   // the command must print one
 	message string // the command must print it
 }
 
@@ -87,6 +80,9 @@ func TestReleases(t *testing.T) {
 	}
 	for _, row := range changes {
 		start("tree/host/change/"+row.name, treeHost, row.test)
+	}
+	for _, row := range occupied {
+		start("tree/host/occupied/"+row.name, treeHost, row.test)
 	}
 	for _, row := range broken {
 		start("tree/host/"+row.name+"/first", treeHost, row.first(row.host))
@@ -126,9 +122,5 @@ func (row brokenRow) replacement(want outcomes) func(*service) {
 
 func (row changeRow) test(s *service) {
 	s.deploy("1", row.previous, options{watch: "0"}, outcome{works: "1"})
-	if row.awaited != "" {
-		must(s.t, os.WriteFile(filepath.Join(s.shared, "outage"), nil, 0o644))
-		s.awaitStatus(row.awaited)
-	}
 	s.deploy("2", row.release, row.options, row.want)
 }

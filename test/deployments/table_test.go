@@ -16,6 +16,11 @@ func withWorker(cmdline string) release {
 	return web(openPort+" idle", httpCheck) + process("worker", cmdline, "")
 }
 
+// smokeTest returns a process that starts once the server is healthy.
+func smokeTest(actions, fields string) release {
+	return release("{name: smoke, after: [{process: web, when: healthy}], cmdline: app " + actions + ", " + fields + "},")
+}
+
 const (
 	openPort  = "listen={{ports.http}}"
 	patient   = "interval: 500ms, timeout: 10s, initial_interval: 2m"
@@ -23,7 +28,7 @@ const (
 	tcpCheck  = "check: {" + patient + ", tcp: {port: http}}"
 	watchdog  = "check: {interval: 500ms, notify: {max_age: 5m}}"
 
-	poller release = "{name: poll, restart: always, cmdline: 'echo $VERSION >>$SHARED/work'},"
+	poller release = "{name: poll, restart: always, min_duration: 1s, cmdline: 'echo $VERSION >>$SHARED/work'},"
 	usage  release = "{name: web, restart: always, argv: [echo, usage]},"
 
 	// migration rejects a schema that a later version has written.
@@ -51,6 +56,15 @@ var healthy = []healthyRow{
 		options: options{watch: "6s", update: "max_per_instance_failures: 1"},
 	},
 	{name: "worker that exits with 0 regularly", release: withWorker("exec app work-once sleep=2s"), options: options{watch: "9s"}},
+	{name: "slow install and plain worker", release: "{name: install, cmdline: app sleep=6s}, {name: worker, after: [install], cmdline: exec app work}"},
+	{name: "worker without a restart policy", release: "{name: worker, cmdline: exec app work}"},
+	{name: "slow smoke test", release: server + smokeTest("sleep=6s", "max_runtime: 5m")},
+	{
+		name:     "blip of readiness",
+		release:  process("web", "touch up; (sleep 3; rm up; sleep 2; touch up) & exec app work", "check: {role: readiness, interval: 500ms, initial_interval: 1s, file: {path: up, max_age: 1h}}"),
+		options:  options{watch: "5s"},
+		hostOnly: true,
+	},
 	{name: "slow starter", release: web("sleep=12s "+openPort+" work", httpCheck)},
 	{
 		name:     "server that is ready less than a watch before the timeout",
@@ -58,8 +72,8 @@ var healthy = []healthyRow{
 		options:  options{watch: "1h", timeout: "20s"},
 		hostOnly: true, // in a cluster, the timeout does not limit the watch
 	},
-	{name: "poller", release: poller, brokenOnHostBy: "5649243"},
-	{name: "poller with min_duration", release: process("poll", "echo $VERSION >>$SHARED/work", "")},
+	{name: "poller with min_duration", release: poller},
+	{name: "ephemeral poller", release: server + "{name: poll, restart: always, ephemeral: true, cmdline: 'true'}"},
 	{name: "sidecar that keeps failing", release: server + process("sidecar", "exit 1", "ephemeral: true")},
 	{
 		name:     "hourly side job that fails",
@@ -83,8 +97,9 @@ var (
 	deployed  = outcome{status: 0, works: "2"}
 	undone    = outcome{status: 1, works: "1"}
 	failed    = outcome{status: 1}
-	warned    = outcome{status: 0, warning: true}
 	unnoticed = outcome{status: 0}
+
+	failedByExits = outcome{status: 1, message: "must set min_duration"}
 )
 
 // long makes a watch outlast the failures that a row is about, also on a busy host.
@@ -103,21 +118,21 @@ var broken = []brokenRow{
 		name:    "worker crashes after 3s",
 		release: withWorker("exec app sleep=3s crash"),
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "worker crashes after 8s",
 		release: withWorker("exec app sleep=8s crash"),
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "server opens its port and fails to load",
 		release: web(openPort+" sleep=4s crash", tcpCheck),
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
@@ -131,28 +146,39 @@ var broken = []brokenRow{
 		name:    "server prints its usage",
 		release: "{name: web, restart: on-failure, argv: [echo, usage, '{{ports.http}}'], " + httpCheck + "}",
 		options: options{timeout: "15s"},
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "unchecked server prints its usage",
 		release: usage,
-		host:    outcomes{first: warned, replacement: undone},
-		cluster: outcomes{first: unnoticed, replacement: unnoticed}, // a limit: it looks like a poller
+		host:    outcomes{first: failed, replacement: undone},
+		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
-		name:     "usage after a server that has just crashed",
-		previous: process("web", "test $DEWAR_RUN != 0 && exec app "+openPort+" work", httpCheck),
-		release:  usage,
-		host:     outcomes{first: warned, replacement: undone},
+		name:    "worker prints its usage beside a server",
+		release: server + "{name: worker, restart: always, argv: [echo, usage]}",
+		host:    outcomes{first: failedByExits, replacement: undone},
+		cluster: outcomes{first: outcome{status: 1, works: "2", message: "must set min_duration"}, replacement: undone},
+	},
+	{
+		name:     "readiness passes once",
+		release:  process("web", "touch up; sleep 3; rm up; exec app idle", "check: {role: readiness, interval: 500ms, file: {path: up, max_age: 1h}}"),
+		options:  options{watch: "7s", timeout: "20s"},
+		host:     outcomes{first: outcome{status: 1, message: "--watch 0"}, replacement: undone},
 		hostOnly: true,
 	},
 	{
-		name:     "usage after a server without a restart policy",
-		previous: "{name: web, cmdline: exec app work}",
-		release:  usage,
-		host:     outcomes{first: warned, replacement: undone},
-		hostOnly: true,
+		name:    "install fails after the watch",
+		release: "{name: install, cmdline: app sleep=8s crash}, {name: worker, after: [install], cmdline: exec app work}",
+		host:    outcomes{first: failed, replacement: undone},
+		cluster: outcomes{first: failed, replacement: undone},
+	},
+	{
+		name:    "smoke test fails after the watch",
+		release: web(openPort+" idle", httpCheck) + smokeTest("sleep=8s crash", "max_runtime: 5m"),
+		host:    outcomes{first: failed, replacement: undone},
+		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "server hangs",
@@ -165,14 +191,14 @@ var broken = []brokenRow{
 		name:     "server hangs in the grace period of its check",
 		release:  process("web", "touch up; sleep 3; rm up; exec app idle", "check: {interval: 500ms, initial_interval: 10s, file: {path: up, max_age: 1h}}"),
 		options:  options{watch: "7s"},
-		host:     outcomes{first: warned, replacement: undone},
+		host:     outcomes{first: failed, replacement: undone},
 		hostOnly: true,
 	},
 	{
 		name:    "server crashes before its first watchdog message",
 		release: web("sleep=4s crash", watchdog),
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
@@ -180,14 +206,14 @@ var broken = []brokenRow{
 		name:    "server runs out of memory while loading",
 		release: web(openPort+" sleep=4s allocate work", "resources: {ram: 12MB}, "+tcpCheck),
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "server without a restart policy crashes",
 		release: "{name: web, cmdline: exec app sleep=5s crash}",
 		options: long,
-		host:    outcomes{first: warned, replacement: undone},
+		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
@@ -233,8 +259,8 @@ var broken = []brokenRow{
 	{
 		name:     "limit: poller prints its usage",
 		previous: poller,
-		release:  usage,
-		host:     outcomes{first: warned, replacement: warned},
+		release:  process("poll", "echo usage", ""),
+		host:     outcomes{first: unnoticed, replacement: unnoticed},
 		cluster:  outcomes{first: unnoticed, replacement: unnoticed},
 	},
 }

@@ -45,9 +45,9 @@ func TestLastReleaseReadsRecycledJournal(t *testing.T) {
 	install := func(dir, name string) {
 		h.must(exec.Command("cp", "--remove-destination", filepath.Join(dir, name), libexec).Run())
 	}
-	for _, name := range []string{"dewar", "dewar-shim", "dewar-executor"} {
-		install(programs.Dir(t), name)
-	}
+	install(old, "dewar") // which gives the task a format that the release reads
+	install(programs.Dir(t), "dewar-shim")
+	install(programs.Dir(t), "dewar-executor")
 	h.program = filepath.Join(libexec, "dewar")
 	target := newFlappingTarget(t)
 	h.start(h.service("old", target.check))
@@ -129,8 +129,6 @@ func (f *journalFollower) waitForFinish() {
 // again, with other content. The follower must still see what happens next.
 func TestPausedFollowerCatchesUp(t *testing.T) {
 	needs.Root(t)
-	release013 := programs.Releases[12] // the last one that does not notice a reused file by itself
-	t.Run("0.13", func(t *testing.T) { testPausedFollower(t, release013.Program(t, "dewar")) })
 	t.Run("last release", func(t *testing.T) { testPausedFollower(t, programs.LastRelease().Program(t, "dewar")) })
 	t.Run("tree", func(t *testing.T) { testPausedFollower(t, programs.Path(t, "dewar")) })
 }

@@ -20,6 +20,7 @@ func TestStrictUmask(t *testing.T) {
 			h := newHost(t)
 			unix.Umask(umask)
 			h.dewar(0, "run", "--user", "nobody", h.write("task.yaml", `
+name: main
 files: [{path: conf/app.ini, content: x}]
 storage: [{name: data, size: 1MB}]
 processes: [{name: main, cmdline: 'mktemp && cat $HOME/conf/app.ini && touch $DEWAR_STORAGE_DATA/file'}]

@@ -13,7 +13,7 @@ import (
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
-func TestDefaultRootIsClosedToSharedGroup(t *testing.T) {
+func TestTaskIsClosedToSharedGroup(t *testing.T) {
 	needs.Root(t)
 	const owner, colleague = 47201, 47202
 	h := newHost(t)
@@ -32,26 +32,18 @@ func TestDefaultRootIsClosedToSharedGroup(t *testing.T) {
 		return strings.Contains(string(output), text)
 	}
 	job := h.write("job.yaml", "processes: [{name: job, cmdline: 'true', env: {PASSWORD: hunter2}}]")
-	check := func(id string, wantReadable, wantWarning bool) {
+	check := func(id string) {
 		t.Helper()
 		if !prints(owner, "SUCCESS", "run", "--isolation", "none", "--task-id", id, job) {
 			t.Fatalf("%s: the task has not succeeded", id)
 		}
-		if got := prints(colleague, "hunter2", "inspect", id); got != wantReadable {
-			t.Errorf("%s: the colleague sees the password: %v", id, got)
-		}
-		if got := prints(owner, "chmod g-rwx "+root, "doctor"); got != wantWarning {
-			t.Errorf("%s: doctor warns: %v", id, got)
+		if !prints(owner, "hunter2", "inspect", id) || prints(colleague, "hunter2", "inspect", id) {
+			t.Errorf("%s: the owner is not the only one who sees the password", id)
 		}
 	}
-	check("new-root", false, false)
+	check("new-root")
 	h.must(os.Chmod(root, 0o750))
-	check("existing-root", true, true)
-	h.must(os.Chmod(home, 0o700))
-	check("closed-home", false, false)
-	h.must(os.Chmod(home, 0o750))
-	h.write("group", "ann:x:47201:\n")
-	check("personal-group", true, false)
+	check("existing-root")
 }
 
 func TestOtherUserReachesVolumeInDefaultRoot(t *testing.T) {
@@ -61,6 +53,8 @@ func TestOtherUserReachesVolumeInDefaultRoot(t *testing.T) {
 	h.privateMounts()
 	h.switchUser(owner)
 	run := h.command("run", "--isolation", "none", "--task-id", "site", h.write("site.yaml", `
+name: publish
+allow_users: [47203]
 storage: [{name: public, size: 1MB}]
 processes: [{name: publish, cmdline: 'echo hello >public/index; chmod -R a+rX public/'}]`))
 	run.Env = append(run.Env, "DEWAR_ROOT=", "XDG_STATE_HOME=", "HOME="+h.root)

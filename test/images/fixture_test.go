@@ -182,7 +182,7 @@ func (f *fixture) checkEqual(what string, got, want any) {
 func (f *fixture) removeAll(image string) {
 	f.t.Helper()
 	f.waitUntil("all tasks to be removed", func() bool { // their shims may still be exiting
-		_, _ = f.try("gc", "--age", "1ms")
+		_, _ = f.try("gc", "--max-age", "1ms")
 		return len(f.glob("tasks/*/*")) == 0
 	})
 	_, _ = f.try("image", "rm", image) // gc may have removed it

@@ -294,3 +294,19 @@ func TestStorageIsClosedToHostUser(t *testing.T) {
 	f.start("2", "name: t\nstorage: [{name: data, size: 1MB}]\nprocesses: [{name: main, cmdline: touch data/new}]", "--user", "nobody")
 	f.dewar("wait", "2")
 }
+
+// A one-off command sees a volume as its process does, and leaves it to the other processes as it was.
+func TestStorageInOneOff(t *testing.T) {
+	images := storageImages(t)
+	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
+		f.start("a", storageTask("db", images, writer("web"), idle("root")))
+		f.dewar("wait", "a")
+		const inspect = "stat -c %u:%a /home/web /home/web/db/table; cat $DEWAR_STORAGE_DATA/db/table"
+		for _, process := range []string{"main", "p1"} {
+			f.checkEqual("the view of "+process, f.dewar("exec", "--new", "--storage", "db", process, "--", "sh", "-ec", inspect), "12:711 12:600 row")
+		}
+		f.checkEqual("the command's rows", f.dewar("exec", "--new", "--storage", "-i", "db", "main", "--", "sh", "-ec", appendRow), "2")
+		f.start("b", storageTask("db", images, writer("web"), idle("root")))
+		f.checkEqual("the next task's rows", f.waitForOutput("b", "main"), "3")
+	})
+}

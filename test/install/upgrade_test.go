@@ -11,39 +11,42 @@ import (
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 
-// testUpgrades upgrades the real packages of two releases, which differ in scheduler.yaml, to those
-// in dist.
+// testUpgrades upgrades the real packages of releases to those in dist.
 func testUpgrades(t *testing.T, dist string) {
-	release013 := programs.Releases[12]
-	for _, release := range []programs.Release{release013, programs.LastRelease()} {
-		t.Run(release.String(), func(t *testing.T) {
-			// An archive has no tags, so the version must be given. This one sorts before any other.
-			old := runDist(t, release.Source(t), "VERSION=0~"+release.String(), "COMMIT="+release.Commit, "SOURCE_DATE_EPOCH=1700000000")
-			t.Run("rpm", func(t *testing.T) { testRPMUpgrade(t, old, dist) })
-			t.Run("debian", func(t *testing.T) { testDebianUpgrade(t, old, dist, release.LogFormat) })
-		})
-	}
+	last := programs.LastRelease()
+	old := buildReleasePackages(t, last)
+	t.Run("rpm", func(t *testing.T) { testRPMUpgrade(t, old, dist) })
+	t.Run("systemd", func(t *testing.T) {
+		needs.Program(t, "qemu-system-x86_64")
+		debs := collectDebs(t, old, dist)
+		disk := filepath.Join(t.TempDir(), "disk")
+		mustRun(t, "nice", "-n", "-15", programs.Path(t, "test/vm"), "-disk", disk, "-timeout", "15m", "--", "./upgrade.sh", debs, strconv.Itoa(last.LogFormat))
+	})
+	t.Run("conffile", func(t *testing.T) {
+		needs.Program(t, "qemu-system-x86_64")
+		release014 := programs.Releases[13] // the last one in which scheduler.yaml is a conffile
+		debs := collectDebs(t, buildReleasePackages(t, release014), dist)
+		disk := filepath.Join(t.TempDir(), "disk")
+		mustRun(t, programs.Path(t, "test/vm"), "-fetch", "-disk", disk)
+		mustRun(t, "unshare", "--mount", "--pid", "--fork", "--kill-child", "./enter.sh", disk, "./settings.sh", debs)
+	})
 }
 
-func testDebianUpgrade(t *testing.T, old, dist string, logFormat int) {
-	needs.Program(t, "qemu-system-x86_64")
+// buildReleasePackages returns a directory with the packages of a release.
+func buildReleasePackages(t *testing.T, release programs.Release) string {
+	// An archive has no tags, so the version must be given. This one sorts before any other.
+	return runDist(t, release.Source(t), "VERSION=0~"+release.String(), "COMMIT="+release.Commit, "SOURCE_DATE_EPOCH=1700000000")
+}
+
+// collectDebs copies the debs of two builds into one directory, and returns its path in a fresh Debian.
+func collectDebs(t *testing.T, old, dist string) string {
 	needs.Program(t, "mmdebstrap")
 	dir := t.TempDir()
 	for _, name := range []string{"agent", "scheduler"} {
 		mustRun(t, "cp", globOne(t, old, "dewar-"+name+"_*.deb"), filepath.Join(dir, "old-"+name+".deb"))
 		mustRun(t, "cp", globOne(t, dist, "dewar-"+name+"_*.deb"), filepath.Join(dir, "new-"+name+".deb"))
 	}
-	guestDir := filepath.Join("/host", dir)
-	vm := programs.Path(t, "test/vm")
-	t.Run("bare", func(t *testing.T) {
-		disk := filepath.Join(t.TempDir(), "disk")
-		mustRun(t, vm, "-fetch", "-disk", disk)
-		mustRun(t, "unshare", "--mount", "--pid", "--fork", "--kill-child", "./enter.sh", disk, "./settings.sh", guestDir)
-	})
-	t.Run("systemd", func(t *testing.T) {
-		disk := filepath.Join(t.TempDir(), "disk")
-		mustRun(t, "nice", "-n", "-15", vm, "-disk", disk, "-timeout", "15m", "--", "./upgrade.sh", guestDir, strconv.Itoa(logFormat))
-	})
+	return filepath.Join("/host", dir)
 }
 
 func testRPMUpgrade(t *testing.T, old, dist string) {

@@ -72,7 +72,9 @@ func newFixture(t *testing.T, change ...func(*minimesos.Config)) *fixture {
 	f.cluster = mesostest.Start(t, f.config)
 	t.Cleanup(func() {
 		f.waitForExecutors()
-		if err := f.cluster.Close(); err != nil && !errors.Is(err, syscall.EROFS) { // see mesostest.Disk
+		err := f.cluster.Close()
+		diskHasFailed := errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) // see mesostest.Disk
+		if err != nil && !diskHasFailed {
 			t.Error(err)
 		}
 		f.checkNoLeaks()

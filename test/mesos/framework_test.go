@@ -41,6 +41,12 @@ type framework struct {
 // of the test.
 func subscribe(t *testing.T, address string) *framework {
 	t.Helper()
+	return subscribeAs(t, address, mesos.DefaultRole)
+}
+
+// subscribeAs is like subscribe, for a role.
+func subscribeAs(t *testing.T, address, role string) *framework {
+	t.Helper()
 	f := &framework{t: t, done: make(chan struct{}), updates: make(map[string][]mesos.TaskStatus), seen: make(map[string]bool)}
 	f.changed = sync.NewCond(&f.mu)
 	f.caller = httpsched.NewCaller(httpcli.New(
@@ -49,7 +55,7 @@ func subscribe(t *testing.T, address string) *framework {
 	))
 	checkpoint, forever := true, 3600.0
 	info := &mesos.FrameworkInfo{
-		User: "root", Name: t.Name(), Checkpoint: &checkpoint, FailoverTimeout: &forever, Roles: []string{"*"},
+		User: "root", Name: t.Name(), Checkpoint: &checkpoint, FailoverTimeout: &forever, Roles: []string{role},
 		Capabilities: []mesos.FrameworkInfo_Capability{{Type: mesos.FrameworkInfo_Capability_MULTI_ROLE}, {Type: mesos.FrameworkInfo_Capability_PARTITION_AWARE}},
 	}
 	ctx, leave := context.WithCancel(context.Background())

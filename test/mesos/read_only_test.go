@@ -169,6 +169,50 @@ func TestReadOnlyDisk(t *testing.T) {
 	f.checkCases(cases)
 }
 
+// A file system that has lost its latest writes fails with EBADMSG instead of EROFS.
+func TestReadOnlyDiskWithLostWrites(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	t.Parallel()
+	cases := []readOnlyCase{
+		stubbornSidecar,
+		{name: "sidecar", first: []trait{isDaemon}, second: []trait{isDaemon, usesPort}, status: 1},
+	}
+	f, disk := newReadOnlyFixture(t)
+	for _, c := range cases {
+		f.launchCase(c, programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor"))
+	}
+	disk.FailLosingWrites()
+	f.checkCases(cases)
+}
+
+// A file system that has shut down fails with EIO instead of EROFS.
+func TestShutDownDisk(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	t.Parallel()
+	server, sidecar := []trait{isDaemon, usesPort}, []trait{isDaemon}
+	cases := []readOnlyCase{
+		stubbornSidecar,
+		{name: "server-with-check", first: []trait{isDaemon, hasCheck}, second: sidecar, status: 1, dead: true},
+		{name: "sidecar-with-port", first: server, second: server, status: 1, dead: true},
+		{name: "batch", dead: true},
+		{name: "sidecar", first: sidecar, second: server, status: 1},
+	}
+	for name, mount := range map[string]func(testing.TB, string) mesostest.Disk{"XFS": mesostest.MountXFS, "ext4": mesostest.MountDisk} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var disk mesostest.Disk
+			f := newFixture(t, func(c *minimesos.Config) { disk = mount(t, c.Dir) })
+			for _, c := range cases {
+				f.launchCase(c, programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor"))
+			}
+			disk.ShutDown()
+			f.checkCases(cases)
+		})
+	}
+}
+
 // A server has crashed while the disk still worked. Its task is dead unless it was restarted in time.
 func TestReadOnlyDiskAfterCrash(t *testing.T) {
 	needs.Root(t)
@@ -200,28 +244,20 @@ func TestReadOnlyDiskAfterCrash(t *testing.T) {
 	f.checkCases([]readOnlyCase{stubbornSidecar, restarted})
 }
 
-// The supervisor of 0.14 does not tell the shim which process is a server, and its shim ignores that.
-func TestReadOnlyDiskWithOlderPrograms(t *testing.T) {
+// The shim of 0.14 ignores which process is a server.
+func TestReadOnlyDiskWithOldShim(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
 	needs.FullCheck(t)
 	t.Parallel()
-	release := programs.Release{Commit: "320d7daf22a6be87dad7c2bde822cd1305989953"}
-	oldShim, oldExecutor := release.Program(t, "dewar-shim"), release.Program(t, "dewar-executor")
+	const release014 = 13
+	oldShim := programs.Releases[release014].Program(t, "dewar-shim")
 	shim, executor := programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor")
-	server, sidecar := []trait{isDaemon, usesPort}, []trait{isDaemon}
-	withOldExecutor := []readOnlyCase{
-		{name: "last-process", first: server, status: 1, dead: true},
-		{name: "sidecar", first: sidecar, second: server, status: 1},
-	}
-	withOldShim := readOnlyCase{name: "old-shim", first: sidecar, second: server, status: 1}
+	withOldShim := readOnlyCase{name: "old-shim", first: []trait{isDaemon}, second: []trait{isDaemon, usesPort}, status: 1}
 
 	f, disk := newReadOnlyFixture(t)
 	f.launchCase(stubbornSidecar, shim, executor)
 	f.launchCase(withOldShim, oldShim, executor)
-	for _, c := range withOldExecutor {
-		f.launchCase(c, shim, oldExecutor)
-	}
 	disk.Fail()
-	f.checkCases(append(withOldExecutor, withOldShim, stubbornSidecar))
+	f.checkCases([]readOnlyCase{withOldShim, stubbornSidecar})
 }

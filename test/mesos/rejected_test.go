@@ -8,6 +8,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
@@ -48,6 +49,10 @@ func TestInvalidTasksFail(t *testing.T) {
 			s := f.waitForState(id, mesos.TASK_FAILED, 20*time.Second)
 			if !strings.Contains(s.GetMessage(), c.says) || s.GetMessage() == "" {
 				t.Errorf("got message %q, want it to contain %q", s.GetMessage(), c.says)
+			}
+			isMarked := slices.ContainsFunc(s.GetLabels().GetLabels(), func(l mesos.Label) bool { return l.Key == health.UnsupportedFormatLabel })
+			if want := id == "future"; isMarked != want {
+				t.Errorf("has the label %s: got %t, want %t", health.UnsupportedFormatLabel, isMarked, want)
 			}
 			if runs := f.ledger(id, "p"); len(runs) > 0 {
 				t.Errorf("got runs %v, want none", runs)

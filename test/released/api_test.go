@@ -3,34 +3,35 @@ package released
 import (
 	"go/types"
 	"os"
-	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
-
-	"github.com/dewarhq/dewar/test/support/programs"
 )
 
-// importable are the packages that other modules may import: their paths and exported
-// names must not change.
+// importable are the packages that other modules may import.
 var importable = []string{"task", "task/file", "scheduler/api/v1", "scheduler/client"}
 
-// TestPackages compares the exported names of the importable packages with each
-// release.
+// changedIdentifier matches the name in a message of apidiff, such as Walled in "(*Isolation).Walled: removed".
+var changedIdentifier = regexp.MustCompile(`(\w+)[:,] `)
+
+// TestPackages compares the exports of the importable packages. The manual promises all of them.
 func TestPackages(t *testing.T) {
-	eachRelease(t, func(t *testing.T, release programs.Release) {
-		old := loadPublicPackages(t, release.Source(t))
-		current := loadPublicPackages(t, filepath.Join("..", ".."))
-		for _, name := range importable {
-			for _, change := range apidiff.Changes(old[name], current[name]).Changes {
-				if !change.Compatible {
-					t.Errorf("package %s: %s", name, change.Message)
-				}
+	r := loadRelease(t)
+	old := loadPublicPackages(t, r.source)
+	current := loadPublicPackages(t, treeDir)
+	var changes []change
+	for _, name := range importable {
+		for _, c := range apidiff.Changes(old[name], current[name]).Changes {
+			if !c.Compatible {
+				identifier := changedIdentifier.FindStringSubmatch(c.Message)[1]
+				changes = append(changes, change{name: identifier, text: "package " + name + ": " + c.Message})
 			}
 		}
-	})
+	}
+	r.requireSteps(t, changes)
 }
 
 // loadPublicPackages reads the importable packages of a source tree.

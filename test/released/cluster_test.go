@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -123,7 +123,7 @@ func (c cluster) jobs() ([]v1.Job, map[string][]v1.Task) {
 	return jobs, tasks
 }
 
-func isActive(t v1.Task) bool { return core.Status(t.Status).Active() }
+func isActive(t v1.Task) bool { return fsm.Status(t.Status).Active() }
 
 func (c cluster) settle() workloads {
 	return c.awaitWorkloads(func() (servers int, err error) {
@@ -134,7 +134,7 @@ func (c cluster) settle() workloads {
 		jobs, tasks := c.jobs()
 		for _, job := range jobs {
 			for _, t := range tasks[job.Key] {
-				if job.Service && t.Status == string(core.TaskRunning) {
+				if job.Service && t.Status == string(fsm.TaskRunning) {
 					servers++
 				} else if isActive(t) {
 					return 0, fmt.Errorf("%s is %s", t.ID, t.Status)

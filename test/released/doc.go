@@ -1,21 +1,18 @@
-// Package released checks that whatever was written for a release works in every later one.
-// It builds each release from the repository's history and compares it with the current tree:
+// Package released checks the promise of docs/reference/guarantees.md: a program that follows the
+// last release's manual keeps working, unless the changelog has the upgrade step.
 //
-//   - commands and flags, with their defaults (dewar manual)
-//   - the schema of task files (dewar schema)
-//   - the meaning of the release's examples (dewar inspect --json)
-//   - requests and responses of the scheduler's API (openapi.json)
-//   - the exported names of the public packages
+// The tests in interfaces_test.go and json_test.go compare named things with that release: commands,
+// flags and settings, the schema of task files, the meaning of its examples, routes, metrics, the keys
+// of --json, and the exports of the public packages. Additions and text for people are ignored. Any
+// other change requires a row in the changelog that has the name.
 //
-// Additions are allowed, and so are changes to text that is written for people.
+// Behavior is compared in two ways:
 //
-// Behavior is compared with the last release only, in two ways:
-//
-//   - test/cmd/lanes runs that release's own black-box tests against the tree's programs. In
-//     make ci, it runs only the DistinctTests.
+//   - test/cmd/lanes runs the release's own black-box tests against the tree's programs. In make ci,
+//     it runs only the DistinctTests.
 //   - TestSameCommandsOnHost and TestSameCommandsOnCluster give a script and random commands to both
 //     versions. They compare the exit statuses, the workloads that run afterward, and the
 //     environment and directories that those get.
 //
-// Both fail on any difference that differences.yaml does not list.
+// Both fail on any difference that differences.yaml does not declare.
 package released

@@ -7,41 +7,61 @@ import (
 	"strings"
 )
 
-// testEdit replaces every occurrence of a text in a file of the last release.
-type testEdit struct{ file, old, new string }
-
-// testEdits adapts the last release's tests to their lane and to the host. An edit never changes an
-// expectation; DifferencesFile is for those.
-func testEdits() []testEdit {
-	edits := []testEdit{
-		// A CLI script continues after a failed command, so that an accepted difference does not hide
-		// the rest of it. testscript has no flag for that.
-		{file: ScriptRunner, old: "testscript.Params{", new: "testscript.Params{ContinueOnError: true,"},
-	}
-	// The release names the directories of Debian 12's PostgreSQL.
-	if installed, _ := filepath.Glob("/usr/lib/postgresql/*"); len(installed) > 0 { // the pattern is valid
-		dir := strings.TrimPrefix(installed[0], "/usr/lib")
-		for _, file := range []string{"docs/guides/application.md", "test/scheduler/postgres_test.go"} {
-			edits = append(edits, testEdit{file: file, old: "/postgresql/15", new: dir})
-		}
-	}
-	return edits
+// testEdit replaces every occurrence of a text in files of the last release.
+type testEdit struct {
+	File string `yaml:"file"` // a path or a pattern, as for filepath.Glob
+	Old  string `yaml:"old"`
+	New  string `yaml:"new"`
 }
 
-// EditTests applies testEdits to the extracted source of the last release.
-func EditTests(source string) error {
-	for _, edit := range testEdits() {
-		path := filepath.Join(source, edit.file)
+// continueOnError makes a CLI script continue after a failed command, so that a declared failure does
+// not hide the rest of it. testscript has no flag for that.
+var continueOnError = testEdit{File: ScriptRunner, Old: "testscript.Params{", New: "testscript.Params{ContinueOnError: true,"}
+
+// Apply checks the differences against the extracted source of the last release, and then makes
+// their edits in it.
+func (ds Differences) Apply(source string) error {
+	m, err := readManual(source)
+	if err != nil {
+		return err
+	}
+	if err := ds.checkUndocumented(m); err != nil {
+		return err
+	}
+	edits := []testEdit{continueOnError}
+	for _, d := range ds {
+		edits = append(edits, d.Edits...)
+	}
+	for _, edit := range edits {
+		if err := edit.apply(source); err != nil {
+			return fmt.Errorf("%s: %w", DifferencesFile, err)
+		}
+	}
+	return nil
+}
+
+// apply returns an error unless it changes at least one file.
+func (e testEdit) apply(source string) error {
+	paths, err := filepath.Glob(filepath.Join(source, e.File))
+	if err != nil {
+		return fmt.Errorf("invalid file %q: %w", e.File, err)
+	}
+	found := false
+	for _, path := range paths {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		if !strings.Contains(string(text), edit.old) {
-			return fmt.Errorf("the release's %s does not contain %q; update test/released/edits.go", edit.file, edit.old)
+		if e.Old == "" || !strings.Contains(string(text), e.Old) {
+			continue
 		}
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(string(text), edit.old, edit.new)), 0o644); err != nil {
+		found = true
+		if err := os.WriteFile(path, []byte(strings.ReplaceAll(string(text), e.Old, e.New)), 0o644); err != nil {
 			return err
 		}
+	}
+	if !found {
+		return fmt.Errorf("the release's %s does not contain %q", e.File, e.Old)
 	}
 	return nil
 }

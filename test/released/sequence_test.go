@@ -43,8 +43,8 @@ type scenario struct {
 	// alternatives, which may be empty.
 	changes, queries []string
 
-	// script is a sequence that always runs, for the paths that random ones rarely take. No difference
-	// is accepted in it, so that an entry of DifferencesFile that is too wide cannot hide a break there.
+	// script is a sequence that always runs, for the paths that random ones rarely take. Only the
+	// surroundings may differ in it, so that an entry of DifferencesFile that is too wide cannot hide a break there.
 	script []scriptLine
 }
 
@@ -81,17 +81,12 @@ func chooseArgs(rng soak.Rand, command string) []string {
 
 // compareSequences gives the script and random sequences of steps to the last release and to the tree.
 func compareSequences(t *testing.T, sc scenario, sequences, length int) {
-	release := programs.LastRelease()
-	differences, err := LoadDifferences(release)
-	if err != nil {
-		t.Fatal(err)
-	}
 	c := comparison{
 		scenario:    sc,
-		test:        "test/released " + t.Name(),
-		releaseBin:  release.AllPrograms(t),
+		test:        comparisonPrefix + t.Name(),
+		releaseBin:  programs.LastRelease().AllPrograms(t),
 		treeBin:     programs.Dir(t),
-		differences: differences,
+		differences: loadDifferences(t),
 	}
 	sequences = soak.Times(t, sequences)
 	soak.Record(t, "random commands for the last release and the tree", sequences*length, "the same exit statuses and workloads")
@@ -134,6 +129,7 @@ func (c comparison) runScript(t *testing.T) {
 		if report := describeDifference(s, want, got); report != "" {
 			t.Fatalf("%s\nthe tree's output:\n%s", report, got.output)
 		}
+		checkSurroundings(t, c.differences, c.test, want.workloads.surroundings, got.workloads.surroundings)
 	}
 }
 
@@ -143,11 +139,7 @@ func describeDifference(s step, release, tree outcome) string {
 	if tree.status == release.status && tree.workloads.equal(release.workloads) {
 		return ""
 	}
-	report := fmt.Sprintf("%s\nrelease: %s\ntree: status %d; %s\n", s, release, tree.status, tree.workloads)
-	if slices.Equal(tree.workloads.started, release.workloads.started) {
-		report += diffSurroundings(release.workloads.surroundings, tree.workloads.surroundings)
-	}
-	return report
+	return fmt.Sprintf("%s\nrelease: %s\ntree: status %d; %s\n", s, release, tree.status, tree.workloads)
 }
 
 // run applies steps to two new systems, and fails at the first difference that is not accepted.
@@ -171,10 +163,11 @@ func (c comparison) run(t *testing.T, steps []step) (remaining []step) {
 		got := apply(tree, s)
 		report := describeDifference(s, want, got)
 		if report == "" {
+			checkSurroundings(t, c.differences, c.test, want.workloads.surroundings, got.workloads.surroundings)
 			continue
 		}
-		if !c.differences.Accept(c.test, report) {
-			t.Fatalf("this difference is not listed in %s:\n%s\nthe tree's output:\n%s", DifferencesFile, report, got.output)
+		if i == 0 || !c.differences.Accept(c.test, report) { // every sequence depends on the first step
+			t.Fatalf("this difference is not declared in %s:\n%s\nthe tree's output:\n%s", DifferencesFile, report, got.output)
 		}
 		t.Logf("accepted: %s", report)
 		if !s.readOnly {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml"
 	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -62,12 +62,11 @@ func entriesInEtc(t *testing.T, side string) []packageEntry {
 
 // If a deb changes a file in /etc that a user has edited, or adds one that a user has created, dpkg
 // asks which one to keep, and an unattended upgrade fails. So every such file must be the same as in
-// all releases from 0.6 on. A file that has to change cannot be part of the deb; see scheduler.yaml.
+// the last release, and thus in all from 0.6 on. A file that has to change cannot be part of the deb; see scheduler.yaml.
 func TestFilesInEtcAreUnchanged(t *testing.T) {
 	needs.Program(t, "git")
-	const release06 = 5
-	releases := programs.Releases[release06:]
-	if err := releases[0].CheckHistory(); err != nil {
+	release := programs.LastRelease()
+	if err := release.CheckHistory(); err != nil {
 		t.Skip(err)
 	}
 	compared := 0
@@ -83,15 +82,13 @@ func TestFilesInEtcAreUnchanged(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, release := range releases {
-				released, err := exec.Command("git", "show", release.Commit+":"+path.Join("packaging/files", side, file.Dst)).Output()
-				if err != nil {
-					t.Errorf("release %s has no %s: %v", release, file.Dst, err)
-				} else if diff := cmp.Diff(string(released), string(current)); diff != "" {
-					t.Errorf("%s has changed since release %s; add a new setting to laterSettings in packaging/pages (-release +tree):\n%s", file.Dst, release, diff)
-				}
-				compared++
+			released, err := exec.Command("git", "show", release.Commit+":"+path.Join("packaging/files", side, file.Dst)).Output()
+			if err != nil {
+				t.Errorf("release %s has no %s: %v", release, file.Dst, err)
+			} else if diff := cmp.Diff(string(released), string(current)); diff != "" {
+				t.Errorf("%s has changed since release %s; add a new setting to laterSettings in packaging/pages (-release +tree):\n%s", file.Dst, release, diff)
 			}
+			compared++
 		}
 	}
 	if compared == 0 {

@@ -34,20 +34,19 @@ func (w *workspace) parseSurroundings(text string) []string {
 	return strings.Split(strings.TrimSpace(text), "\n")
 }
 
-// diffSurroundings returns the lines that only one of the versions has.
-func diffSurroundings(release, tree []string) string {
-	var b strings.Builder
-	for _, line := range release {
-		if !slices.Contains(tree, line) {
-			fmt.Fprintf(&b, "only in the release: %s\n", line)
+// checkSurroundings fails for each line that only one of the versions has, unless that is declared for test.
+func checkSurroundings(t *testing.T, differences Differences, test string, release, tree []string) {
+	t.Helper()
+	checkSubset := func(version string, lines, others []string) {
+		for _, line := range lines {
+			report := fmt.Sprintf("only in the %s: %s", version, line)
+			if !slices.Contains(others, line) && !differences.Accept(test, report) {
+				t.Errorf("this difference is not declared in %s: %s", DifferencesFile, report)
+			}
 		}
 	}
-	for _, line := range tree {
-		if !slices.Contains(release, line) {
-			fmt.Fprintf(&b, "only in the tree: %s\n", line)
-		}
-	}
-	return b.String()
+	checkSubset("release", release, tree)
+	checkSubset("tree", tree, release)
 }
 
 // TestSameSurroundingsInIsolation also compares PID 1, which is one of Dewar's programs only with pid: private.
@@ -63,16 +62,7 @@ func TestSameSurroundingsInIsolation(t *testing.T) {
 		h.mustRun("run", "isolated.yaml")
 		return h.parseSurroundings(h.mustRun("logs", "isolated", "describe"))
 	}
-	release := programs.LastRelease()
-	differences, err := LoadDifferences(release)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := describe(release.AllPrograms(t))
+	want := describe(programs.LastRelease().AllPrograms(t))
 	t.Logf("the release's surroundings:\n%s", strings.Join(want, "\n"))
-	for line := range strings.Lines(diffSurroundings(want, describe(programs.Dir(t)))) {
-		if !differences.Accept("test/released "+t.Name(), line) {
-			t.Errorf("this difference is not listed in %s: %s", DifferencesFile, line)
-		}
-	}
+	checkSurroundings(t, loadDifferences(t), comparisonPrefix+t.Name(), want, describe(programs.Dir(t)))
 }

@@ -23,6 +23,9 @@ type system interface {
 	// dewar runs a command. The status is -1 if it hangs.
 	dewar(args ...string) (status int, output string)
 
+	// stdout runs a command, which may fail, and returns its standard output.
+	stdout(args ...string) string
+
 	// passDays makes the system behave as if daysPerStep days had passed.
 	passDays()
 
@@ -64,10 +67,9 @@ type workloads struct {
 	surroundings []string // of the started processes; see describeCommand
 }
 
+// equal ignores the surroundings, which checkSurroundings compares.
 func (w workloads) equal(other workloads) bool {
-	return slices.Equal(w.running, other.running) &&
-		slices.Equal(w.started, other.started) &&
-		slices.Equal(w.surroundings, other.surroundings)
+	return slices.Equal(w.running, other.running) && slices.Equal(w.started, other.started)
 }
 
 func (w workloads) String() string {
@@ -144,6 +146,18 @@ func (w *workspace) dewar(args ...string) (status int, output string) {
 		w.t.Fatalf("%s: %v", cmd, err)
 	}
 	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+func (w *workspace) stdout(args ...string) string {
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+	defer cancel()
+	cmd := w.command(ctx, args...)
+	cmd.Stderr = w.t.Output()
+	out, err := cmd.Output()
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
+		w.t.Fatalf("%s: %v", cmd, err)
+	}
+	return string(out)
 }
 
 // mustRun runs a command that must succeed, and returns its output.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/support/browser"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -35,7 +35,7 @@ type troubledCluster struct {
 }
 
 // The page of an instance has the cause of its trouble, its host, ports and revision on the first screen, and
-// each of them once, whichever observer its host runs.
+// each of them once, with and without an observer.
 func TestBrowserShowsCause(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
@@ -46,12 +46,6 @@ func TestBrowserShowsCause(t *testing.T) {
 
 	c.checkCauses(tab)
 	tab.Until("!document.querySelector('#processes, .graph')")
-
-	t.Run("observer of 0.11", func(t *testing.T) {
-		c := c.within(t)
-		c.startLogObserver(programs.Releases[10].Program(t, "dewar-observer"))
-		c.checkWithObserver(tab.Within(t))
-	})
 
 	observer := c.startLogObserver(programs.Path(t, "dewar-observer"))
 	c.checkWithObserver(tab)
@@ -115,14 +109,6 @@ func (c troubledCluster) lastPlacedTask(job string) (last v1.Task) {
 		}
 	}
 	return last
-}
-
-// within returns the cluster for a subtest.
-func (c troubledCluster) within(t *testing.T) troubledCluster {
-	f := *c.fixture
-	f.T = t
-	c.fixture = &f
-	return c
 }
 
 // startLogObserver starts an observer that serves the scheduler, and returns the address of its pages.

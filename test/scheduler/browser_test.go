@@ -226,11 +226,13 @@ func (o operator) checkHostileTask() {
 		o.tab.Until(`!document.querySelector("main :is(script, img, [href^=javascript])") && !document.body.innerText.includes("\u202e")`)
 		o.tab.CheckLayout(fmt.Sprint("scheduler-hostile", i))
 	}
+	o.tab.Navigate(o.site + "/change?do=kill&job=shop/prod/cache")
+	seen := o.tab.Eval("document.querySelector('[name=seen]').value")
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if got := r.Header.Get("Authorization") + r.Header.Get("Cookie"); got != "" {
 			o.Errorf("credentials were sent to another port: %q", got)
 		}
-		fmt.Fprintf(w, `<html><form method=post target=_blank action="%s/change?do=kill&job=shop/prod/cache"><input name=seen value=1-3></form>`, o.site)
+		fmt.Fprintf(w, `<html><form method=post target=_blank action="%s/change?do=kill&job=shop/prod/cache"><input name=seen value=%s></form>`, o.site, seen)
 	}))
 	defer other.Close()
 	o.tab.Navigate(other.URL)

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -28,7 +29,7 @@ func (f *fixture) newCLIUser() cliUser {
 	if err := os.WriteFile(filepath.Join(bin, "ssh"), []byte("#!/bin/sh\nshift 2\nexec sh -c \"$*\"\n"), 0o755); err != nil {
 		f.Fatal(err)
 	}
-	return cliUser{f, append(os.Environ(), "DEWAR_SCHEDULER="+f.URLs[0], "PATH="+bin+":"+os.Getenv("PATH")), programs.Path(f, "dewar")}
+	return cliUser{f, append(os.Environ(), "DEWAR_SCHEDULER="+f.URLs[0], "PATH="+bin+":"+os.Getenv("PATH")), cmp.Or(f.cli, programs.Path(f, "dewar"))}
 }
 
 // dewar checks the exit status and returns the output of stdout and stderr.

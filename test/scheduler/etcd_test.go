@@ -238,6 +238,11 @@ func TestEtcdExample(t *testing.T) {
 	wg.Wait()
 	f.checkData()
 
+	// A stop exits with status 4 while a lost member could still be running. An idle scheduler notices the
+	// return of a host only after minutes, unless the drain of an unknown host makes it look for agents.
+	f.sendCommand("was restarted", "return-agent", strings.TrimPrefix(running[1].Host, "agent"))
+	f.runLine("timeout 60 sh -c 'while dewar cluster agents | grep -qw lost; do dewar cluster drain --wait no-such-host; done; true'")
+
 	// All members crash, and an update that would repair them is stuck.
 	f.configure("invalid")
 	f.runLine("dewar job kill --now --wait " + etcdKey + " && dewar job create etcd.yaml")

@@ -174,3 +174,30 @@ func TestJobExecNewThroughFailover(t *testing.T) {
 	one := client.Client{URLs: []string{leader.url}, CAFile: f.CAFile, RetryTimeout: time.Nanosecond}
 	f.waitFor("the old leader to return", func() bool { return one.Do(t.Context(), http.MethodGet, "/health", nil, nil) == nil })
 }
+
+// A file in place of the log directory makes the shim drop output, as a full disk does.
+func TestDroppedOutputOfJob(t *testing.T) {
+	needs.Time(t)
+	const dropOutput = "rm -r .logs; touch .logs; echo dropped; sleep 1; rm .logs; echo kept"
+	f := startLocal(t, "--agents", "1", "--dir", t.TempDir())
+	f.mustDo(http.MethodPost, "/v1/jobs", []byte(`jobs: [{role: www, environment: prod, name: report,
+  task: {resources: {cpu: 0.1, ram: 128MB}, processes: [{name: p, cmdline: "`+dropOutput+`"}]}}]`), nil)
+	if out, err := f.command("job", "wait", "report").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, c := range []struct {
+		args   []string
+		status int
+	}{
+		{[]string{"logs", "report"}, 111},
+		{[]string{"logs", "--follow", "report"}, 111},
+		{[]string{"logs", "--lines", "1", "report"}, 0},
+		{[]string{"exec", "--new", "report", "--", "sh", "-c", "echo kept; until test -s .logs/p/0/stdout; do sleep 0.01; done; rm -r .logs; echo kept"}, 111},
+	} {
+		cmd := f.command(append([]string{"job"}, c.args...)...)
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != c.status || (c.args[0] == "logs" && !strings.Contains(string(out), "| kept")) {
+			t.Errorf("%q: %v, want exit status %d:\n%s", c.args, err, c.status, out)
+		}
+	}
+}

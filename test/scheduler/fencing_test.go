@@ -38,12 +38,18 @@ type writerFixture struct {
 
 // startWriter starts the instance. options are added to the scheduler's.
 func startWriter(t *testing.T, options ...string) *writerFixture {
+	return startWriterWith(t, "", options...)
+}
+
+// startWriterWith is like startWriter, with the scheduler in the directory bin.
+func startWriterWith(t *testing.T, bin string, options ...string) *writerFixture {
 	me, err := user.Current()
 	if err != nil {
 		t.Fatal(err)
 	}
 	f := &writerFixture{fixture: newCluster(t, 1, false), job: "/v1/jobs/" + me.Username + "/test/db"}
 	f.node = f.newNode()
+	f.bin = bin
 	f.options = append(append(f.options, "--role", "dewar"), options...)
 	f.startNode(f.node)
 	f.mustDo(http.MethodPost, "/v1/jobs", fmt.Appendf(nil, `{"jobs": [{"role": %q, "environment": "test", "name": "db", "service": true, "task": {
@@ -93,13 +99,6 @@ func (f *writerFixture) checkHandover() {
 	}
 }
 
-func (f *writerFixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
-
 // In each case Mesos offers a volume that a task still uses.
 func TestOneWriterPerVolume(t *testing.T) {
 	needs.Time(t)
@@ -138,8 +137,8 @@ func TestOneWriterPerVolume(t *testing.T) {
 	}
 }
 
-// A task of the last release without claims gets its claim from the upgrade. Its replaced link
-// causes only a warning.
+// A task that 0.3 has launched, the last release without claims, gets its claim from the upgrade.
+// Its replaced link causes only a warning.
 func TestUpgradedTaskClaimsItsVolume(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
@@ -152,7 +151,7 @@ func TestUpgradedTaskClaimsItsVolume(t *testing.T) {
 	}
 	old := programs.Releases[2].Dir(t)
 	install(filepath.Join(old, "dewar-executor"))
-	f := startWriter(t, "--shim", filepath.Join(old, "dewar-shim"), "--executor", executor)
+	f := startWriterWith(t, old, "--shim", filepath.Join(old, "dewar-shim"), "--executor", executor)
 	f.waitFor("the task to be ready", func() bool { ready := f.running(f.job)[0].Ready; return ready != nil && *ready })
 	link := filepath.Join(f.dir.Sandbox(), "data")
 	f.must(os.Remove(link))
@@ -164,6 +163,9 @@ func TestUpgradedTaskClaimsItsVolume(t *testing.T) {
 		return string(out)
 	}
 	t.Log(dewar("upgrade"))
+	f.node.stop()
+	f.bin = ""
+	f.node.start()
 	const warning = "torage data is detached"
 	f.waitFor("the warning", func() bool { // the scheduler keeps a message only if the task's status or readiness changes with it
 		statuses := f.queryMaster("GET_TASKS").GetTasks.Tasks[0].Statuses

@@ -53,6 +53,7 @@ type fixture struct {
 	nodes []*node
 	rng   soak.Rand
 	notes string // directory for the notes of understudies, which run nothing; "": dewar-executor runs the tasks
+	cli   string // path of the dewar that a cliUser runs; "": the present one
 }
 
 // node is one node of the scheduler.
@@ -127,7 +128,7 @@ func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture
 	}
 	cluster := mesostest.Start(t, c)
 	t.Cleanup(func() {
-		if err := cluster.Close(); err != nil && !errors.Is(err, syscall.EROFS) { // see mesostest.Disk
+		if err := cluster.Close(); err != nil && !errors.Is(err, syscall.EROFS) && !errors.Is(err, syscall.EIO) { // see mesostest.Disk
 			t.Error(err)
 		}
 		mesostest.RemoveTaskCgroups(t, filepath.Join(c.Dir, "agent-*"))
@@ -162,7 +163,7 @@ func (f *fixture) queryMaster(call string) *operatorapi.Response {
 func (f *fixture) newNode() *node {
 	f.Helper()
 	address := ports.Address(f.T)
-	n := &node{t: f.T, url: "http://" + address, options: []string{"--master", f.Master(), "--listen", address, "--dir", f.TempDir(),
+	n := &node{t: f.T, url: "http://" + address, options: []string{"--master", f.Master(), "--listen", address, "--insecure", "--dir", f.TempDir(),
 		"--shim", programs.Path(f, "dewar-shim"), "--executor", programs.Path(f, "dewar-executor")}}
 	if f.notes != "" {
 		self, err := os.Executable()
@@ -237,6 +238,13 @@ func (n *node) stop() {
 		}
 		n.signal(syscall.SIGQUIT) // it prints its goroutines
 		<-n.exited
+	}
+}
+
+func (f *fixture) must(err error) {
+	f.Helper()
+	if err != nil {
+		f.Fatal(err)
 	}
 }
 

@@ -14,7 +14,8 @@ import (
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
-// An update adds storage, and one new task takes the capacity of both old ones. Another service is pending.
+// An update adds storage and CPUs, and the reservation of one new task leaves too little for the old one that it
+// has replaced. Another service is pending.
 func TestRollbackKeepsDataAndRestoresSiblings(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
@@ -30,7 +31,7 @@ func TestRollbackKeepsDataAndRestoresSiblings(t *testing.T) {
 	const fields = "instances: 2, update_config: {batch_size: 2, watch: 1h}"
 	const writer = `resources: {cpu: %g, ram: 64MB, disk: 64MB}, storage: [{name: data, size: 1MB}],
   processes: [{name: p, cmdline: 'echo up >>data/log && exec sleep 1000'}]`
-	c.dewar(0, "job", "update", f.writeServiceFile("web", fields, fmt.Sprintf(writer, 3.5)))
+	c.dewar(0, "job", "update", f.writeServiceFile("web", fields, fmt.Sprintf(writer, 2.5)))
 	var logs []string
 	f.waitFor("a file in a volume", func() bool {
 		logs, _ = filepath.Glob(f.WorkDir(0) + "/volumes/roles/dewar/*/log") // the pattern is valid
@@ -49,34 +50,6 @@ func TestRollbackKeepsDataAndRestoresSiblings(t *testing.T) {
 
 	c.dewar(0, "job", "update", "--wait", f.writeServiceFile("web", "instances: 2, update_config: {watch: 0}", fmt.Sprintf(writer, 1.0)))
 	f.waitForLog("up up")
-	t.Run("replay", f.checkReplayByLastRelease)
-}
-
-func TestSecondRevertAfterHoldGoesBack(t *testing.T) {
-	needs.Time(t)
-	t.Parallel()
-	f := newCluster(t, 1, false)
-	f.node = f.newNode()
-	f.options = append(f.options, releasedLogFormatFlag())
-	f.startNode(f.node)
-	c := f.newCLIUser()
-	key := f.ownRole() + "/test/web"
-	const fields = "update_config: {watch: 0}"
-	c.dewar(0, "job", "create", "--wait", f.writeServiceFile("web", fields, sleeperTask(0.1)))
-	second := f.writeServiceFile("web", fields, sleeperTask(0.2))
-	c.dewar(0, "job", "update", "--wait", second)
-
-	unplaceable := f.writeServiceFile("web", "constraints: {host: nowhere}", sleeperTask(0.3))
-	f.waitFor("the leader to know its hosts", func() bool {
-		return strings.Contains(c.dewar(1, "job", "diff", unplaceable), "no known host")
-	})
-	c.dewar(0, "job", "update", unplaceable)
-	f.waitFor("the hold", func() bool { return len(f.tasks("/v1/jobs/"+key, "PENDING")) == 1 })
-	c.dewar(0, "update", "abort", key)
-	c.dewar(0, "job", "update", "--wait", second, key+"/0")
-
-	c.checkContains(c.dewar(0, "job", "revert", "--wait", key), "reverting to revision 2", "would go back to revision 1")
-	c.checkContains(c.dewar(0, "job", "revert", "--wait", key), "reverting to revision 1: 1 instance to update")
 	t.Run("replay", f.checkReplayByLastRelease)
 }
 

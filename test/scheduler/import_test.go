@@ -130,7 +130,7 @@ func TestAdoptStops(t *testing.T) {
 	m.dewar(0, "quota", "set", m.role, "--cpu", "3.5")
 	m.dewar(0, m.importArgs("half")...)
 	m.edit("half", "watch_secs: 0.1", "watch_secs: 2")
-	m.checkContains(m.dewar(1, m.importArgs("half", "--adopt", "--at-once", "2")...), "instance 1 failed in Dewar")
+	m.checkContains(m.dewar(1, m.importArgs("half", "--adopt", "--max-overlap", "2")...), "instance 1 failed in Dewar")
 	m.checkInstances("half", "[1 2]", 1)
 	m.edit("half", "!= 1", "!= 9")
 	m.edit("half", "watch_secs: 2", "watch_secs: 0")

@@ -96,26 +96,23 @@ func TestUpdateAsksObserver(t *testing.T) {
 	deploy := func(status int, start, backend string) string {
 		return c.dewar(status, "job", "run", file, "--bind", "start="+start, "--bind", "backend="+backend)
 	}
-	const steady, warning = "touch up; exec sleep 1000", "warning: in job www/test/shop, backend keeps exiting with status 0"
+	const steady = "touch up; exec sleep 1000"
 	deploy(0, "touch working", steady)
 
 	output := deploy(1, "echo ERROR no key; echo serving anyway", steady)
 	c.checkContains(output, "| proxy: ERROR no key\n  | proxy: serving anyway\n")
-	if strings.Contains(output, "| proxy: stopping") || strings.Contains(output, warning) {
-		t.Errorf("got\n%swant neither the shutdown nor a warning", output)
+	if strings.Contains(output, "| proxy: stopping") {
+		t.Errorf("got\n%swant no line of the shutdown", output)
 	}
 	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 	// After a restart, the task that failed is neither the instance's current nor its previous one.
 	c.dewar(0, "job", "restart", "--yes", "--wait", "www/test/shop")
 	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 
-	// The backend stays up after two exits, and only then is the proxy healthy, so that the result does not
-	// depend on timing.
-	const exitTwice = "echo >>runs; test $(wc -l <runs) -le 2 || { touch up; exec sleep 1000; }"
-	c.checkContains(deploy(0, "touch working", exitTwice), warning)
-	if output := deploy(0, "touch working again", exitTwice); strings.Contains(output, warning) {
-		t.Errorf("got\n%swant no warning about a process that exited before", output)
-	}
+	// A backend that only prints its usage is rolled back.
+	output = deploy(1, "touch working", "touch up; echo usage")
+	c.checkContains(output, "backend exited with status 0 within a second")
+	c.checkContains(output, "must set min_duration")
 	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +132,7 @@ jobs:
       env: {DB: "postgres://shop:plum@db7"}
       processes:
         - name: web
-          cmdline: '{{works}} && exec sleep 1000; echo "using $DB"; echo "no such setting: $PASSWORD"; exit 1'
+          cmdline: '{{works}} && exec sleep 1000; echo "using $DB as $PASSWORD"; echo "no such setting: $PASSWORD"; exit 1'
           secrets: {PASSWORD: password}
 `
 
@@ -164,9 +161,14 @@ func TestFailedUpdateEndsWithRedactedCause(t *testing.T) {
 	if !strings.Contains(lines[len(lines)-1], cause) || strings.Count(output, cause) > 2 || strings.Contains(output, "undoing") {
 		t.Errorf("got\n%swant the cause at the end, at most once more, and no undo beside the rollback", output)
 	}
-	for _, report := range []string{output, c.dewar(0, "job", "why", "shop")} {
-		c.checkContains(report, cause, "| web: using postgres://xxxxx@db7\n")
-		if strings.Contains(report, "plum") {
+	reports := []string{output, c.dewar(0, "job", "why", "shop")}
+	// The host no longer knows the value that the run has logged.
+	if err := os.WriteFile(filepath.Join(secrets, "www/password"), []byte("another-5582\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, report := range append(reports, c.dewar(0, "job", "why", "shop")) {
+		c.checkContains(report, cause, "| web: using postgres://xxxxx@db7 as xxxxx\n")
+		if strings.Contains(report, "plum") || strings.Contains(report, "kettle") {
 			t.Errorf("got\n%swant no password", report)
 		}
 	}

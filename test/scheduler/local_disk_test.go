@@ -24,12 +24,6 @@ func TestLocalReportsDiskUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	f := startLocal(t, "--agents", "1")
-	defer func() {
-		if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
-			t.Error(err)
-		}
-		_ = f.cluster.Wait() // TestLocal checks the shutdown
-	}()
 	f.waitFor("the cluster", func() bool {
 		_, err := f.ListJobs(t.Context(), "")
 		return err == nil

@@ -185,10 +185,11 @@ func TestStatefulServicesGuide(t *testing.T) {
 	}
 	r.follow(page, "In a cluster")
 	visit("1")
-	r.follow(page, "Back up a volume")
+	r.follow(page, "Back up a job's volume")
 	visit("2")
 	visit("3")
-	r.follow(page, "Restore a volume")
+	r.save(page, "Restore a volume")
+	r.follow(page, "Restore a job's volume")
 	visit("2")
 
 	r.host = r.running(job)[0].Host

@@ -62,8 +62,18 @@ func (f *localFixture) startCluster() *localFixture {
 	if err := f.cluster.Start(); err != nil {
 		f.Fatal(err)
 	}
-	f.Cleanup(func() { f.Logf("dewar local has said\n%s", f.said) })
+	f.Cleanup(f.stopCluster)
 	return f
+}
+
+// stopCluster stops the cluster, unless the test has done so. A killed one would leave its cgroups behind.
+func (f *localFixture) stopCluster() {
+	if f.cluster.Process != nil && f.cluster.ProcessState == nil {
+		if err := errors.Join(f.cluster.Process.Signal(syscall.SIGINT), f.cluster.Wait()); err != nil {
+			f.Errorf("stop dewar local: %v", err)
+		}
+	}
+	f.Logf("dewar local has said\n%s", f.said)
 }
 
 // sendCommand sends an order to the cluster, as from another terminal.

@@ -94,7 +94,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	f, logs := newCluster(t, 1, false), ports.Address(t)
 	f.node = f.newNode()
 	f.url, f.CAFile = strings.Replace(f.url, "http:", "https:", 1), schedulerCerts.CAFile
-	f.options = append(f.options, "--cert", schedulerCerts.Cert, "--key", schedulerCerts.Key, "--authority", schedulerCerts.CAFile, "--observers", logs, "--mesos-root", f.WorkDir(0))
+	f.options = append(f.options, "--cert", schedulerCerts.Cert, "--key", schedulerCerts.Key, "--ca-file", schedulerCerts.CAFile, "--observers", logs, "--mesos-root", f.WorkDir(0))
 	f.startNode(f.node)
 	job := f.create("web", 1, "seq 5000; echo the answer is $((6*7)); exec sleep 1000")
 	f.waitFor("the task", func() bool { return len(f.running(job)) == 1 })
@@ -106,7 +106,7 @@ func TestLogsThroughObserver(t *testing.T) {
 	if got := fetch(config, page); !strings.Contains(got, "on that host with --logs-listen") {
 		t.Errorf("the page without an observer does not mention --logs-listen: %s", got)
 	}
-	f.startObserver(f.WorkDir(0), "--logs-listen", logs, "--logs-cert", agents.Cert, "--logs-key", agents.Key, "--logs-authority", agents.CAFile)
+	f.startObserver(f.WorkDir(0), "--logs-listen", logs, "--logs-cert", agents.Cert, "--logs-key", agents.Key, "--logs-ca-file", agents.CAFile)
 	f.waitFor("the log", func() bool { return strings.Contains(fetch(config, page), "the answer is 42") })
 
 	named, _ := http.NewRequest(http.MethodGet, page, nil) // it was fetched above

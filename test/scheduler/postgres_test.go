@@ -38,10 +38,28 @@ exec "$@" -F -h 127.0.0.1
 END
 tar --numeric-owner -cf ../layer.tar .`
 
+// packPostgres returns the path of postgresLayer, given the directory of the host's programs.
+func packPostgres(t *testing.T, bin string) string {
+	pack := exec.Command("sh", "-ec", postgresLayer, bin, needs.Program(t, "busybox"))
+	pack.Dir = t.TempDir()
+	if out, err := pack.CombinedOutput(); err != nil {
+		t.Fatalf("pack the image: %v\n%s", err, out)
+	}
+	return pack.Dir + "/layer.tar"
+}
+
+func postgresConfig(bin, data string) registry.Config {
+	return registry.Config{
+		Entrypoint: []string{"docker-entrypoint.sh"}, Cmd: []string{"postgres"}, StopSignal: "SIGINT",
+		Env: []string{"PATH=/usr/bin:/bin:" + bin, "PGDATA=" + data},
+	}
+}
+
 // postgresGuide follows the manual with a PostgreSQL image.
 type postgresGuide struct {
 	*tutorial
-	rows int // in the table
+	rows     int // in the table
+	hostPort int // of a server that "dewar run" has started; 0 in a cluster
 }
 
 // TestPostgresGuides runs the manual's PostgreSQL examples for an ordinary role, with the data below the
@@ -54,17 +72,10 @@ func TestPostgresGuides(t *testing.T) {
 	needs.Program(t, "psql")
 	programs.Container(t)
 	t.Parallel()
-	pack := exec.Command("sh", "-ec", postgresLayer, postgresBin, needs.Program(t, "busybox"))
-	pack.Dir = t.TempDir()
-	if out, err := pack.CombinedOutput(); err != nil {
-		t.Fatalf("pack the image: %v\n%s", err, out)
-	}
+	layer := packPostgres(t, postgresBin)
 	images, store := registry.Start(t), t.TempDir()
 	start := func(t *testing.T, tag, volume, data string) *postgresGuide {
-		images.PushLayers(tag, registry.Config{
-			Entrypoint: []string{"docker-entrypoint.sh"}, Cmd: []string{"postgres"}, StopSignal: "SIGINT",
-			Env: []string{"PATH=/usr/bin:/bin:" + postgresBin, "PGDATA=" + volume + data},
-		}, pack.Dir+"/layer.tar")
+		images.PushLayers(tag, postgresConfig(postgresBin, volume+data), layer)
 		g := startPostgresGuide(t, store)
 		image := "image: " + images.Host + "/" + tag
 		g.edits = []string{"# image: postgres:18", image, "image: postgres:18", image, "image: postgres:16", image,
@@ -98,18 +109,29 @@ const (
 	postgresPassword = "change-me"
 )
 
-func startPostgresGuide(t *testing.T, store string) *postgresGuide {
-	cluster, dir := newLocal(t, "--agents", "2", "--switch-user"), t.TempDir()
+// passwordDir returns a new directory that has the secret db-password of nobody.
+func passwordDir(t *testing.T) string {
+	dir := t.TempDir()
 	err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Mkdir(dir+"/nobody", 0o700),
 		os.WriteFile(dir+"/nobody/db-password", []byte(postgresPassword), 0o600))
 	if err != nil {
 		t.Fatal(err)
 	}
+	return dir
+}
+
+func startPostgresGuide(t *testing.T, store string) *postgresGuide {
+	cluster, dir := newLocal(t, "--agents", "2", "--switch-user"), passwordDir(t)
 	cluster.cluster.Env = append(cluster.cluster.Env, "DEWAR_SECRETS="+dir, "DEWAR_IMAGES="+store)
 	return &postgresGuide{tutorial: newTutorial(t, cluster.startCluster(), dir)}
 }
 
-func (g *postgresGuide) port() int { return g.running(postgresJob)[0].Ports["sql"] }
+func (g *postgresGuide) port() int {
+	if g.hostPort != 0 {
+		return g.hostPort
+	}
+	return g.running(postgresJob)[0].Ports["sql"]
+}
 
 func psql(port int, password, sql string) string {
 	return fmt.Sprintf("PGPASSWORD=%s psql -wqAt -h 127.0.0.1 -p %d -U postgres -c '%s'", password, port, sql)
@@ -133,18 +155,20 @@ func (g *postgresGuide) checkAndAddRow() {
 }
 
 func (g *postgresGuide) backUpAndRestore() {
-	g.follow(statefulGuide, "Back up a volume")
+	g.follow(statefulGuide, "Back up a job's volume")
 	saved := g.rows
 	g.checkAndAddRow()
-	g.follow(statefulGuide, "Restore a volume")
+	g.save(statefulGuide, "Restore a volume")
+	g.follow(statefulGuide, "Restore a job's volume")
 	g.rows = saved
 	g.checkAndAddRow()
 }
 
-// checkFails pastes the commands of a section, which must fail with a message.
+// checkFails pastes the last block of a section, which must fail with a message.
 func (g *postgresGuide) checkFails(heading, message string) {
 	g.Helper()
-	block := codeBlock.FindStringSubmatch(g.readSection(statefulGuide, heading))[3]
+	blocks := codeBlock.FindAllStringSubmatch(g.readSection(statefulGuide, heading), -1)
+	block := blocks[len(blocks)-1][3]
 	out, err := g.command(strings.ReplaceAll(block, "host1", g.host)).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), message) {
 		g.Fatalf("%s: got %v, want a failure with %q:\n%s", heading, err, message, out)
@@ -153,9 +177,9 @@ func (g *postgresGuide) checkFails(heading, message string) {
 
 func (g *postgresGuide) failToRestore() {
 	g.runLine("truncate -s 100K db.tar.gz")
-	g.checkFails("Restore a volume", "Unexpected EOF")
+	g.checkFails("Restore a job's volume", "Unexpected EOF")
 	g.runLine("tar -czf db.tar.gz -T /dev/null")
-	g.checkFails("Restore a volume", "the archive is empty")
+	g.checkFails("Restore a job's volume", "the archive is empty")
 	g.runLine("dewar job run db.yaml")
 	g.checkAndAddRow()
 }

@@ -18,10 +18,21 @@ import (
 func TestReadOnlyAgent(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
+	failAgentDisk(t, mesostest.MountDisk, mesostest.Disk.Fail)
+}
+
+// The same holds for XFS, which shuts down instead.
+func TestShutDownAgent(t *testing.T) {
+	needs.Root(t)
+	needs.Time(t)
+	failAgentDisk(t, mesostest.MountXFS, mesostest.Disk.ShutDown)
+}
+
+func failAgentDisk(t *testing.T, mount func(testing.TB, string) mesostest.Disk, fail func(mesostest.Disk)) {
 	config := quickAgentLoss(2)
 	config.Master.MaxPingTimeouts *= 10 // both agents must survive a busy host
 	config.Dir = t.TempDir()
-	disk := mesostest.MountDisk(t, config.Dir)
+	disk := mount(t, config.Dir)
 	f := newClusterOf(t, config, false).withScheduler()
 	if err := f.StopAgent(1); err != nil {
 		t.Fatal(err)
@@ -53,7 +64,7 @@ func TestReadOnlyAgent(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	disk.Fail()
+	fail(disk)
 	if err := os.WriteFile(gate, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -40,8 +40,9 @@ var (
 var recipes = []recipe{
 	{name: "service", title: serviceRecipe, edits: serviceEdits, victim: "web", check: "tcp"},
 	{name: "database", title: databaseRecipe, edits: databaseEdits, victim: "web"},
+	// The stand-in of fetch never exits. With max_runtime it would be a step, and its service never ready.
 	{name: "batch", title: "Run a batch job", victim: "fetch", failsTask: true,
-		edits: []string{"name: report", "name: report\n" + smallResources, "8080", httpPort}},
+		edits: []string{"name: report", "name: report\n" + smallResources, "8080", httpPort, "    max_runtime: 10m\n", ""}},
 	{name: "settings", title: "Prepare a service for production", victim: "web",
 		edits: slices.Concat([]string{"user: www", "user: $USER", "resources: {ram: 1GB, cpu: 2}\n", ""}, serviceEdits)},
 

@@ -66,8 +66,11 @@ func TestSetUpGuide(t *testing.T) {
 	settings := yamlOf("Start the scheduler")
 	config := write("scheduler.yaml", settings)
 	f.node = f.newNode()
+	f.requireToken()
 	f.options = append(f.options, "--config", config)
 	f.startNode(f.node)
+	f.waitForLeader()
+	token = adminTokenIn(f.dir()) // which dewar finds only in the packaged directory
 	smoke := write("smoke.yaml", yamlOf("Run a job"))
 	f.waitFor("the job", func() bool { return dewar("job", "run", smoke) != "" })
 	f.waitFor("its log on the agent", func() bool {
@@ -98,6 +101,7 @@ func TestSetUpGuide(t *testing.T) {
 	}
 	for i, address := range peers[1:] {
 		f.node = f.newNode()
+		f.requireToken()
 		secure(f.node)
 		f.options = append(f.options, "--config", config, "--peers", address, "--name", fmt.Sprint("s", i+2))
 		f.startNode(f.node)

@@ -54,17 +54,6 @@ func (v *visitor) visit() error {
 	return nil
 }
 
-func replaceInFile(t *testing.T, path, old, replacement string) {
-	t.Helper()
-	content, err := os.ReadFile(path)
-	if err != nil || !strings.Contains(string(content), old) {
-		t.Fatalf("%s does not contain %q: %v", path, old, err)
-	}
-	if err := os.WriteFile(path, []byte(strings.Replace(string(content), old, replacement, 1)), 0o644); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // interruptDeployments starts "dewar job run" and interrupts it after a random number of lines of output
 // and a random delay, until one of them completes.
 func (c cliUser) interruptDeployments(file string) {
@@ -146,11 +135,6 @@ func TestShop(t *testing.T) {
 	edit("migrate", "&dns-host 127.0.0.1", "&dns-host 127.0.0.9 127.0.0.1") // for all jobs, the first node is dead
 	file := shop.File
 	f := startLocal(t, "--agent-ips", "--dns-listen", "127.0.0.1:"+shop.DNSPort)
-	t.Cleanup(func() {
-		if f.cluster.ProcessState == nil && f.cluster.Process.Signal(syscall.SIGINT) == nil {
-			_ = f.cluster.Wait() // the test has already failed
-		}
-	})
 	c := f.newCLIUser()
 	c.interruptDeployments(file)
 	before := c.deployedState("shop/dev/*")

@@ -52,6 +52,7 @@ type tutorial struct {
 	host    string   // replaces host1 in commands
 	dnsPort string   // replaces 8053 in commands
 	edits   []string // pairs of old and new text, for all of a page
+	env     []string // further variables for the commands
 }
 
 // startTutorial starts `dewar local` with the given arguments, and copies the sample server to dir.
@@ -105,8 +106,8 @@ var (
 	shortenWaits = strings.NewReplacer("watch: 10s", "watch: 200ms", "interval: 2s", "interval: 200ms, timeout: 30s, initial_interval: 2m")
 )
 
-// follow executes the code blocks of a page's sections. It saves a named YAML block, runs each command
-// of a sh block, and looks for the lines of a text block in the output of the last command.
+// follow executes the code blocks of a page's sections. It saves a named YAML block or script, runs each command
+// of any other sh block, and looks for the lines of a text block in the output of the last command.
 func (tu *tutorial) follow(page string, headings ...string) {
 	for _, heading := range headings {
 		section := tu.readSection(page, heading)
@@ -116,10 +117,8 @@ func (tu *tutorial) follow(page string, headings ...string) {
 		for _, m := range codeBlock.FindAllStringSubmatch(section, -1) {
 			name, language, body := m[1], m[2], m[3]
 			switch {
-			case language == "yaml" && name != "":
-				if err := os.WriteFile(filepath.Join(tu.dir, name), []byte(shortenWaits.Replace(body)), 0o644); err != nil {
-					tu.Fatal(err)
-				}
+			case name != "" && (language == "yaml" || strings.HasSuffix(name, ".sh")):
+				tu.writeFile(name, body)
 			case language == "sh":
 				for _, line := range shellCommand.FindAllString(body, -1) {
 					tu.runLine(strings.NewReplacer("host1", tu.host, "8053", tu.dnsPort, "127.0.0.1:8081", tu.address).Replace(line))
@@ -128,6 +127,23 @@ func (tu *tutorial) follow(page string, headings ...string) {
 				tu.checkOutput(page, body)
 			}
 		}
+	}
+}
+
+// save writes the first named block of a page's section to its file.
+func (tu *tutorial) save(page, heading string) {
+	for _, m := range codeBlock.FindAllStringSubmatch(tu.readSection(page, heading), -1) {
+		if m[1] != "" {
+			tu.writeFile(m[1], m[3])
+			return
+		}
+	}
+	tu.Fatalf("%s has no file under %q", page, heading)
+}
+
+func (tu *tutorial) writeFile(name, body string) {
+	if err := os.WriteFile(filepath.Join(tu.dir, name), []byte(shortenWaits.Replace(body)), 0o644); err != nil {
+		tu.Fatal(err)
 	}
 }
 
@@ -146,6 +162,7 @@ func (tu *tutorial) command(line string) *exec.Cmd {
 	c := exec.Command("sh", "-c", line)
 	c.Dir = tu.dir
 	c.Env = append(os.Environ(), "PATH="+programs.Dir(tu)+":"+os.Getenv("PATH"), "TMPDIR="+tu.temporary, "DEWAR_SCHEDULER=http://"+tu.address)
+	c.Env = append(c.Env, tu.env...)
 	return c
 }
 

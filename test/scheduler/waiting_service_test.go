@@ -24,7 +24,7 @@ type waitingService struct {
 func (f *fixture) createWaitingService(name, fields string, cpu float64) waitingService {
 	f.Helper()
 	s := waitingService{cliUser: f.newCLIUser(), key: f.ownRole() + "/test/" + name, dir: f.TempDir()}
-	s.env = append(s.env, "DEWAR_SCHEDULER="+strings.Join(f.URLs, ","))
+	s.env = append(s.env, "DEWAR_SCHEDULER="+strings.Join(f.URLs, ","), "DEWAR_TOKEN="+f.Token)
 	const oldTask = `resources: {cpu: %g, ram: 64MB, disk: 64MB},
   processes: [{name: p, cmdline: 'cd %s; echo >>starts; until rm crash 2>/dev/null; do sleep 0.2; done; exit 1'}]`
 	s.dewar(0, "job", "create", "--wait", f.writeServiceFile(name, fields, fmt.Sprintf(oldTask, cpu, s.dir)))

@@ -84,6 +84,47 @@ func TestCPUSet(t *testing.T) {
 	l.checkCPUs(a, "early", "resized", "own")
 }
 
+// The caller is pinned to one CPU, as all units are with CPUAffinity in systemd's system.conf. Only a process
+// without a cpuset inherits that.
+func TestCPUSetReplacesAffinity(t *testing.T) {
+	needs.Repeat(t, needs.InV2Guest)
+	taskset := needs.Program(t, "taskset")
+	requireController(t, "cpuset")
+	a, b := twoCPUs(t)
+	f := newFixture(t)
+	l := newIOLoads(t)
+	both := fmt.Sprintf(`resources: {cpuset: "%s,%s"}`, a, b)
+	f.run("unpinned", fmt.Sprintf(`{%s, processes: [{%s}]}`, both, l.sleeper("unpinned")))
+	for id, text := range map[string]string{
+		"task":    fmt.Sprintf(`{%s, processes: [{%s}]}`, both, l.sleeper("inTask")),
+		"process": fmt.Sprintf(`{processes: [{%s, %s}, {%s}]}`, l.sleeper("own"), both, l.sleeper("without")),
+	} {
+		cmd := exec.Command(taskset, "-c", a, programs.Path(t, "dewar"), "--root", f.root, "run", "--detach", "--task-id", id, f.writeTask(text))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("dewar run: %v: %s", err, out)
+		}
+		t.Cleanup(func() { f.dewar("kill", "--now", id) })
+	}
+	l.checkCPUs(allowedCPUs.FindStringSubmatch(l.readProc("unpinned", "status"))[1], "inTask", "own")
+	if joiningKeepsAffinity(t) {
+		l.checkCPUs(a, "without")
+	}
+}
+
+// joiningKeepsAffinity reports whether a process keeps its affinity when it enters a cgroup, as since Linux 6.2.
+func joiningKeepsAffinity(t *testing.T) bool {
+	t.Helper()
+	release, err := os.ReadFile("/proc/sys/kernel/osrelease")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var major, minor int
+	if _, err := fmt.Sscanf(string(release), "%d.%d", &major, &minor); err != nil {
+		t.Fatal(err)
+	}
+	return major > 6 || (major == 6 && minor >= 2)
+}
+
 // v2 replaces a cpuset that the enclosing cgroup does not allow. The task starts with a warning,
 // and a resize to such a set warns.
 func TestCPUSetOutsideParent(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 type fixture struct {
 	*cpuload.Loops
 	t         *testing.T
+	program   string // the path of dewar
 	root      string
 	isolation string
 	env       []string // added to the environment of dewar
@@ -29,8 +30,7 @@ type fixture struct {
 // the test has not called requireCPUController.
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	needs.Programs(t)
-	return &fixture{Loops: cpuload.New(t), t: t, root: filepath.Join(t.TempDir(), "tasks"), isolation: "cgroup"}
+	return &fixture{Loops: cpuload.New(t), t: t, program: programs.Path(t, "dewar"), root: filepath.Join(t.TempDir(), "tasks"), isolation: "cgroup"}
 }
 
 // requireCPUController skips the test unless it can start tasks next to each other in cgroups with
@@ -70,7 +70,7 @@ func requireTwoCPUs(t *testing.T) {
 
 // try runs dewar and returns its output.
 func (f *fixture) try(args ...string) (string, error) {
-	cmd := exec.Command(programs.Path(f.t, "dewar"), append([]string{"--root", f.root}, args...)...)
+	cmd := exec.Command(f.program, append([]string{"--root", f.root}, args...)...)
 	cmd.Env = append(os.Environ(), f.env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err

@@ -102,6 +102,7 @@ func TestUpgradeSetsShares(t *testing.T) {
 		if err := os.Symlink(dir, libexec); err != nil {
 			t.Fatal(err)
 		}
+		f.program = filepath.Join(dir, "dewar")
 	}
 	install(programs.Releases[3].Dir(t)) // ae190f74, which sets no weights between tasks
 	f.env = []string{"DEWAR_LIBEXEC=" + libexec}

@@ -7,9 +7,14 @@ tests:
       - {series: 'up{job="dewar-observer",instance="a:1338"}', values: "1 1 0x30"}
       - {series: 'dewar_task_info{task="web-1",id="www-prod-web-2-x",key="www/prod/web",job_instance="2",instance="a:1338"}', values: "1x40"}
       - {series: 'dewar_task_state{task="web-1",name="web",state="ACTIVE",instance="a:1338"}', values: "1x40"}
+      # TestFailedTaskAlert has the other cases.
+      - {series: 'dewar_task_state{task="report-1",name="report",state="FAILED",instance="a:1338"}', values: "1x40"}
+      - {series: 'dewar_task_launch_timestamp_seconds{task="report-1",name="report",kind="batch",instance="a:1338"}', values: "1x40"}
       # Another host has a task of the same name, which belongs to no job.
       - {series: 'dewar_task_info{task="web-1",id="web-1",instance="b:1338"}', values: "1x40"}
-      # An older observer has no dewar_task_info.
+      - {series: 'dewar_task_info{task="old",id="old",instance="a:1338"}', values: "1x40"}
+      - {series: 'dewar_task_info{task="db-1",id="db-1"}', values: "1x40"}
+      - {series: 'dewar_task_info{task="wide",id="wide"}', values: "1x40"}
       - {series: 'dewar_task_state{task="db-1",name="db",state="ACTIVE"}', values: "1x40"}
       - {series: 'dewar_task_state{task="wide",name="wide",state="ACTIVE"}', values: "1x40"}
       - {series: 'dewar_check_healthy{task="web-1",process="web",check="live",instance="a:1338"}', values: "1x4 0x30"}
@@ -65,6 +70,7 @@ tests:
         eval_time: 28m
         exp_samples:
           - {labels: '{alertname="DewarObserverDown"}', value: 1}
+          - {labels: '{alertname="DewarTaskFailed"}', value: 1}
           - {labels: '{alertname="DewarCheckUnhealthy"}', value: 1}
           - {labels: '{alertname="DewarCheckCannotBeAsked"}', value: 1}
           - {labels: '{alertname="DewarCheckSnoozedForLong"}', value: 1}
@@ -160,6 +166,40 @@ tests:
           - {labels: '{alertname="DewarCertificateExpires",instance="a1"}', value: 1}
           - {labels: '{alertname="DewarCertificateInvalid",instance="s2"}', value: 1}
           - {labels: '{alertname="DewarCertificateInvalid",instance="a2"}', value: 1}
+
+  # A host that stays lost across a change of the leader, and one that reboots, whose return the
+  # scheduler sees five minutes late.
+  - interval: 1m
+    input_series:
+      - {series: 'dewar_scheduler_agent_lost{host="dead",instance="s1"}', values: "1x3 stale"}
+      - {series: 'dewar_scheduler_agent_lost{host="dead",instance="s2"}', values: "_x5 1x10 stale"}
+      - {series: 'dewar_scheduler_agent_lost{host="rebooted",instance="s1"}', values: "1x6 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, host) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="DewarAgentLost",host="dead"}', value: 1}
+      - expr: max_over_time(ALERTS{alertstate="firing",host="rebooted"}[20m])
+        eval_time: 20m
+        exp_samples: []
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples: []
+
+  # Memory is scarce, CPU is not, and no agent offers disk space.
+  - interval: 1m
+    input_series:
+      - {series: 'dewar_scheduler_free_cpus{instance="s1"}', values: "2x40"}
+      - {series: 'dewar_scheduler_placed_cpus{instance="s1"}', values: "14x40"}
+      - {series: 'dewar_scheduler_free_memory_bytes{instance="s1"}', values: "5x40"}
+      - {series: 'dewar_scheduler_placed_memory_bytes{instance="s1"}', values: "95x40"}
+      - {series: 'dewar_scheduler_free_disk_bytes{instance="s1"}', values: "0x40"}
+      - {series: 'dewar_scheduler_placed_disk_bytes{instance="s1"}', values: "0x40"}
+    promql_expr_test:
+      - expr: count by (alertname, resource) (ALERTS{alertstate="firing"})
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{alertname="DewarCapacityLow",resource="memory"}', value: 1}
 
   # A restart that does not succeed, and one that does after eight minutes.
   - interval: 1m

@@ -23,6 +23,7 @@ import (
 // fixture is a task with its own directory of programs.
 type fixture struct {
 	testing.TB
+	cli  string // the path of dewar
 	bin  string
 	root string
 	env  []string // more variables for dewar, and so for the task's shim and supervisor
@@ -38,7 +39,7 @@ func start(t testing.TB, shim, supervisor, file string) *fixture {
 
 func newFixture(t testing.TB, shim, supervisor string) *fixture {
 	t.Helper()
-	f := &fixture{TB: t, bin: t.TempDir(), root: filepath.Join(t.TempDir(), "tasks")}
+	f := &fixture{TB: t, cli: programs.Path(t, "dewar"), bin: t.TempDir(), root: filepath.Join(t.TempDir(), "tasks")}
 	f.install(shim, "dewar-shim")
 	f.install(supervisor, "dewar-executor")
 	return f
@@ -76,7 +77,7 @@ func (f *fixture) install(from, name string) {
 
 func (f *fixture) run(args ...string) (int, string) {
 	f.Helper()
-	cmd := exec.Command(programs.Path(f, "dewar"), append([]string{"--root", f.root}, args...)...)
+	cmd := exec.Command(f.cli, append([]string{"--root", f.root}, args...)...)
 	cmd.Env = append(os.Environ(), "DEWAR_LIBEXEC="+f.bin)
 	cmd.Env = append(cmd.Env, f.env...)
 	cmd.Stderr = os.Stderr
@@ -202,7 +203,7 @@ func TestUpgradeBehindSymlink(t *testing.T) {
 // upgradeFrom runs "dewar upgrade" with the installation in bin, and requires status 0.
 func (f *fixture) upgradeFrom(bin string, flags ...string) (stdout, stderr string) {
 	f.Helper()
-	cmd := exec.Command(programs.Path(f, "dewar"), append([]string{"--root", f.root, "upgrade", "t"}, flags...)...)
+	cmd := exec.Command(f.cli, append([]string{"--root", f.root, "upgrade", "t"}, flags...)...)
 	cmd.Env = append(os.Environ(), "DEWAR_LIBEXEC="+bin)
 	var warnings strings.Builder
 	cmd.Stderr = &warnings
@@ -271,13 +272,10 @@ func (f *fixture) killAndCheck() {
 	}
 }
 
-// firstShim is the oldest build with protocol version 1. It lacks the request "next".
-var firstShim = programs.Release{Commit: "aeca875ae0a00f784dacf4b593c62592bb9e1464"}
-
 // The current supervisor runs a task with every older shim, and can be replaced there.
 func TestOldShims(t *testing.T) {
 	needs.Time(t)
-	for _, release := range append([]programs.Release{firstShim}, programs.Releases...) {
+	for _, release := range programs.Releases {
 		t.Run(release.String(), func(t *testing.T) {
 			shim := release.Program(t, "dewar-shim")
 			t.Parallel()
@@ -290,12 +288,15 @@ func TestOldShims(t *testing.T) {
 	}
 }
 
-// The current supervisor takes over a running task from the supervisor of every release.
+// The current supervisor takes over a running task that the programs of any release have launched.
 func TestUpgradeFromRelease(t *testing.T) {
 	needs.Time(t)
 	for _, release := range programs.Releases {
 		t.Run(release.String(), func(t *testing.T) {
-			f := start(t, release.Program(t, "dewar-shim"), release.Program(t, "dewar-executor"), server)
+			f := newFixture(t, release.Program(t, "dewar-shim"), release.Program(t, "dewar-executor"))
+			f.cli = release.Program(t, "dewar")
+			f.launch(server)
+			f.cli = programs.Path(t, "dewar")
 			before := f.waitUntilUp()
 			f.install(programs.Path(t, "dewar-executor"), "dewar-executor")
 			f.upgradeAndCheck(before)

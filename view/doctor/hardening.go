@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/internal/acl"
 	"github.com/dewarhq/dewar/internal/localctl"
 )
 
@@ -18,11 +19,13 @@ func checkHardening(root, agentDir string) []Fact {
 	facts := slices.Concat(
 		checkExec("tasks noexec", root, "specify another directory with --root or DEWAR_ROOT"),
 		checkSearchable("tasks mode", root),
+		checkACLs("tasks ACLs", root),
 		checkExec("local noexec", localctl.TempRoot(), `give "dewar local" another directory with --dir or TMPDIR`))
 	if exists(agentDir) {
 		facts = slices.Concat(facts,
 			checkExec("agent noexec", agentDir, "give the agent another work_dir"),
-			checkSearchable("agent mode", filepath.Join(agentDir, "slaves")))
+			checkSearchable("agent mode", filepath.Join(agentDir, "slaves")),
+			checkACLs("agent ACLs", agentDir))
 	}
 	return facts
 }
@@ -34,6 +37,15 @@ func checkExec(name, dir, alternative string) []Fact {
 	}
 	detail := dir + " is mounted with noexec: programs in sandboxes fail with status 126"
 	return []Fact{warnFact(name, detail, "remount it with exec, or "+alternative)}
+}
+
+// checkACLs checks that root's tasks in a directory can be closed to the accounts that they do not name.
+func checkACLs(name, dir string) []Fact {
+	if os.Geteuid() != 0 || acl.Supported(dir) {
+		return nil
+	}
+	detail := "the file system of " + dir + " has no POSIX ACLs: tasks with several users are rejected, and the others can open their data to all accounts"
+	return []Fact{warnFact(name, detail, "enable them (ZFS: acltype=posix), or use another file system")}
 }
 
 // checkSearchable checks that root's tasks can reach a directory as any user.

@@ -28,7 +28,7 @@ func (p Programs) checkSettings() []Fact {
 		return nil
 	}
 	return []Fact{warnFact("settings", strings.Join(p.SettingsProblems, "; "),
-		"correct the file; until then, new Mesos tasks fail, and other new tasks run without it, and without its notifications")}
+		"correct the file; until then, new tasks are rejected, and running ones keep their settings")}
 }
 
 func (p Programs) checkVersions(version string) []Fact {

@@ -17,7 +17,6 @@ import (
 func checkTaskRoot(root string) []Fact {
 	path := nearestExisting(root)
 	facts := []Fact{rootAccessFact(root, path, unix.Faccessat(unix.AT_FDCWD, path, unix.W_OK|unix.X_OK, unix.AT_EACCESS))}
-	facts = append(facts, checkTaskPrivacy(root)...)
 	facts = append(facts, checkCapacity(path)...)
 	return append(facts, quotaFact(disk.Detect(path)))
 }

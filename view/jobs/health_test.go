@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 // serviceWith returns a service whose instances are all RUNNING.
@@ -45,8 +45,6 @@ INSTANCE  STATE    FOR    HOST  PORTS  READY     RESTARTS
 
 func TestServiceProgress(t *testing.T) {
 	service := func(h v1.InstanceHealth) *v1.JobStatus { return serviceWith(time.Now(), v1.JobHealth{}, h) }
-	legacyUnreadyJob := newJobStatus("", "runs RUNNING")
-	legacyUnreadyJob.Each[0].Task.Message = "it does not serve: a readiness check does not pass"
 	restarting := service(loopingInstance)
 	restarting.Rolling = "restarted"
 	for name, c := range map[string]struct {
@@ -57,9 +55,6 @@ func TestServiceProgress(t *testing.T) {
 		"degraded":                      {job: service(v1.InstanceHealth{Listed: true})},
 		"crash loop":                    {job: service(loopingInstance), crashLoop: true},
 		"crash loop, not yet restarted": {job: restarting},
-		"older scheduler, running":      {job: newJobStatus("", "runs RUNNING"), over: true},
-		"older scheduler, not ready":    {job: legacyUnreadyJob},
-		"older scheduler, throttled":    {job: newJobStatus("", "runs THROTTLED"), crashLoop: true},
 	} {
 		if p := ComputeProgress(c.job, Settled, nil); p.Done() != c.over || (p.CrashLoop != "") != c.crashLoop {
 			t.Errorf("%s: %+v, want over %v and crash loop %v", name, p, c.over, c.crashLoop)

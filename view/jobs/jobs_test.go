@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
 func TestWhy(t *testing.T) {
@@ -51,7 +51,7 @@ func newJobStatus(rolling string, instances ...string) *v1.JobStatus {
 	j := &v1.JobStatus{Rolling: rolling, Job: v1.Job{Service: true}}
 	for i, text := range instances {
 		wanted, status, _ := strings.Cut(text, " ")
-		j.Each = append(j.Each, v1.Instance{Instance: i, Wanted: wanted, Task: &v1.Task{Status: status, Since: time.Now()}})
+		j.Each = append(j.Each, v1.Instance{Instance: i, Wanted: wanted, Task: &v1.Task{Status: status, Since: time.Now(), Ready: new(status == v1.TaskRunning)}})
 	}
 	return j
 }
@@ -60,7 +60,7 @@ func newJobStatus(rolling string, instances ...string) *v1.JobStatus {
 func TestStatusShowsOverlappingTasks(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	task := func(status, host string, age time.Duration) v1.Task {
-		return v1.Task{Instance: 3, Status: status, Host: host, Since: now.Add(-age)}
+		return v1.Task{Instance: 3, Status: status, Host: host, Since: now.Add(-age), Ready: new(status == v1.TaskRunning)}
 	}
 	last, next := task("RUNNING", "h1", time.Hour), task("STARTING", "h2", 2*time.Second)
 	got := Status(&v1.JobStatus{Each: []v1.Instance{{Instance: 3, Wanted: "runs", Task: &next, Older: &last}}}, now)

@@ -8,8 +8,8 @@ import (
 )
 
 var (
-	// canaryPauseRE matches why an update has paused after its canaries. The API must keep the stored
-	// spelling of its commands, by which older clients recognize an update that awaits promotion.
+	// canaryPauseRE matches why an update has paused after its canaries. The API has the stored
+	// spelling of its commands.
 	canaryPauseRE   = regexp.MustCompile(`^(?:canaries are healthy|a canary has failed); `)
 	updateCommandRE = regexp.MustCompile(`"dewar update (promote|rollback)\b`)
 )

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -32,9 +31,6 @@ type Progress struct {
 	Rollout         string // describes an update or restart, if only that keeps the job from the goal
 	CrashLoop       string // with goal Settled or Serving, describes a crash-looping service instance
 	RestartFailure  string // with goal Restarted, why the restart has ended early
-
-	// Recheck is the time after which more instances may have reached the goal without an event, or 0.
-	Recheck time.Duration
 
 	Lost   []v1.Task // with goal Terminated, the tasks whose exit no host has confirmed
 	Killed []v1.Task // with goal Terminated, the tasks that were stopped
@@ -91,8 +87,7 @@ func ComputeProgress(j *v1.JobStatus, goal Goal, only []int) Progress {
 		case j.Service && p.RestartFailure != "": // a task that still serves was not restarted
 			reached = Ready(i.Task) && !slices.Contains(j.RestartFailure.Remaining, i.Instance)
 		case j.Service:
-			reached = Serves(j, &i)
-			p.Recheck = max(p.Recheck, remainingMinRun(j, i.Task))
+			reached = Serves(&i)
 		}
 		if i.Wanted == v1.InstanceStopped {
 			stopped++

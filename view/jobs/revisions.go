@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -55,20 +56,31 @@ func IsUndone(list *v1.Revisions, revision int) bool {
 }
 
 func isUndo(r v1.Revision) bool {
-	return r.RevertsTo != 0 && strings.HasPrefix(r.Reason, v1.UndoReasonPrefix)
+	if r.Undo == nil { // not a revert, or from a scheduler of 0.15
+		return r.RevertsTo != 0 && health.IsUndoReason(r.Reason)
+	}
+	return *r.Undo
 }
 
-// PreviousRelease returns the complete revision before the release that an undo of list.RevertTarget has
-// restored, or 0. Undone releases and the undos themselves do not count.
-func PreviousRelease(list *v1.Revisions) int {
-	var releases []int // newest first, beginning with the restored one
+// RevertChoices lists the complete revisions of a job in one line, or returns "" if it has none.
+func RevertChoices(list *v1.Revisions) string {
+	var choices []string
 	for _, r := range list.Revisions {
-		if r.Revision < list.RevertTarget && r.Complete && !isUndo(r) && !IsUndone(list, r.Revision) {
-			releases = append(releases, r.Revision)
+		if !r.Complete {
+			continue
 		}
+		choice := strconv.Itoa(r.Revision)
+		switch {
+		case r.Current && r.RevertsTo != 0:
+			choice += fmt.Sprintf(" (current, a copy of %d)", r.RevertsTo)
+		case r.Current:
+			choice += " (current)"
+		case IsUndone(list, r.Revision):
+			choice += " (undone by --atomic)"
+		case r.RevertsTo != 0:
+			choice += fmt.Sprintf(" (a copy of %d)", r.RevertsTo)
+		}
+		choices = append(choices, choice)
 	}
-	if len(releases) < 2 {
-		return 0
-	}
-	return releases[1]
+	return strings.Join(choices, ", ")
 }

@@ -100,7 +100,7 @@ func ExplainWith(w *v1.Why, formatVeto func(v1.Veto) string) (all []Explanation)
 	}
 	for _, cause := range w.Details {
 		switch cause.Code {
-		case v1.CauseRecentFailure, v1.CauseNotApplied, v1.CauseOneHost, v1.CauseLoopOnOneHost:
+		case v1.CauseRecentFailure, v1.CauseNotApplied, v1.CauseOneHost, v1.CauseLoopOnOneHost, v1.CauseOutdatedSecret, v1.CauseSecretsUnchecked:
 			add(cause.Message)
 		}
 	}

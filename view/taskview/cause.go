@@ -28,30 +28,35 @@ func Cause(v *taskdir.View) string {
 		}
 	case machine.FailedByDiskLimit:
 		return fmt.Sprintf("disk limit exceeded: sandbox and logs use %s of %s", format.Size(s.Disk.Used), format.Size(s.Disk.Allowed))
-	case machine.FailedByOOM, machine.FailedByMaxFailures, machine.FailedByDeadlock:
+	case machine.FailedByOOM, machine.FailedByMaxFailures, machine.FailedByDeadlock, machine.FailedByFinal:
 		if p, run := FatalRun(v); run != nil {
 			return DescribeRun(v, p.Name, run)
 		}
 	}
-	return rewordUndo(s.Reason) + FinalFailureSuffix(s)
+	reason := s.Reason
+	if undo, ok := s.UndoCause(); ok {
+		reason = strings.Replace(reason, s.Kill.Reason, undo.Describe(), 1)
+	}
+	return reason + FinalFailureSuffix(s)
 }
 
-// WithLastOutput appends the output of the task's most recent failure to a cause that describes that run.
-func WithLastOutput(v *taskdir.View, cause string) string {
+// LastOutput returns the quoted output of the task's most recent failure if a cause describes that run, and
+// otherwise "".
+func LastOutput(v *taskdir.View, cause string) string {
 	last := v.Summary().LastFailure
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
 		if run := LastExitedRun(p); p.Name == last.Process && run != nil && cause == DescribeRun(v, p.Name, run) {
-			return cause + outputSuffix(last)
+			return quoteLastLine(last)
 		}
 	}
-	return cause
+	return ""
 }
 
 // FinalFailureSuffix returns what to append to the reason of a task whose final processes have failed,
-// or "". They do not change the task's result, so the stored reason omits them. s may be nil.
+// or "". The stored reason names them only if they have changed the result. s may be nil.
 func FinalFailureSuffix(s *machine.State) string {
-	if s == nil {
+	if s == nil || s.FinalFailed {
 		return ""
 	}
 	var names []string
@@ -75,14 +80,14 @@ func FatalRun(v *taskdir.View) (process *machine.ProcessState, run *machine.Run)
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
 		last := LastExitedRun(p)
-		if last == nil || last.State != machine.RunFailed || p.Final {
+		if last == nil || last.State != machine.RunFailed || p.Final != v.State.FinalFailed {
 			continue
 		}
 		fatal := false
 		switch v.FailureRule {
 		case machine.FailedByOOM:
 			fatal = last.OOM != nil && last.OOM.Kills > 0
-		case machine.FailedByMaxFailures, machine.FailedByDeadlock:
+		case machine.FailedByMaxFailures, machine.FailedByDeadlock, machine.FailedByFinal:
 			fatal = p.Retired == machine.RetiredFailed
 		}
 		if fatal && (run == nil || failedFirst(last, run)) {
@@ -235,8 +240,8 @@ func describeHealthStop(v *taskdir.View, process string, r *machine.Run) string 
 	return description
 }
 
-// hasRecovered reports whether a process is running again, and passes the check that stopped an earlier run.
-func hasRecovered(p *machine.ProcessState, stopped *machine.Run) bool {
+// HasRecovered reports whether a process is running again, and passes the check that stopped an earlier run.
+func HasRecovered(p *machine.ProcessState, stopped *machine.Run) bool {
 	if stopped.Unhealthy == nil || !p.Last().Live() {
 		return false
 	}
@@ -246,7 +251,7 @@ func hasRecovered(p *machine.ProcessState, stopped *machine.Run) bool {
 }
 
 func hasRecoveredIn(v *taskdir.View, process string, stopped *machine.Run) bool {
-	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return p.Name == process && hasRecovered(&p, stopped) })
+	return slices.ContainsFunc(v.State.Processes, func(p machine.ProcessState) bool { return p.Name == process && HasRecovered(&p, stopped) })
 }
 
 // describeUnhealthyRun describes the check for which a run was stopped, in the past tense if the process

@@ -43,7 +43,7 @@ func failingProcesses(processes []machine.ProcessState, now time.Time) []Failing
 			}
 			check := ""
 			if f.Last.StoppedFor() == machine.CauseHealth && f.Last.Reason != "" {
-				check = describeUnhealthyRun(f.Last, hasRecovered(&p, f.Last))
+				check = describeUnhealthyRun(f.Last, HasRecovered(&p, f.Last))
 			}
 			failing = append(failing, FailingProcess{
 				Process: p.Name, Times: f.Count, Since: time.Unix(0, f.Since.Wall), Last: time.Unix(0, f.Last.Ended.Wall),
@@ -59,6 +59,8 @@ func failingProcesses(processes []machine.ProcessState, now time.Time) []Failing
 // whose state is unknown.
 func (s Status) Broken() bool {
 	switch {
+	case s.StartRetry != nil:
+		return true
 	case s.State.IsTerminal():
 		return s.State == machine.Failed || s.State == machine.Lost
 	case s.state() == "unknown" && s.Quarantine == "":

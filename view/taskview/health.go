@@ -115,38 +115,48 @@ func (s Status) describeCheck(id machine.CheckID, c *machine.CheckState, live bo
 	// Results that change nothing are recorded in batches, so while probes continue, the age of
 	// the last recorded one would suggest that they have stopped.
 	probed := live && s.Supervisor != 0 && s.Paused == nil && !c.LastSnoozed()
-	check.Result = describeLastResult(c, now, !probed)
+	result := describeLastResult(c, now, !probed)
 	for _, r := range s.Redirects {
 		if r.Check == id {
-			check.Result += fmt.Sprintf(": HTTP status %d (a redirect)", r.Code)
+			result.reason = fmt.Sprintf("HTTP status %d (a redirect)", r.Code)
 		}
 	}
+	check.Result = withReason(result.outcome, result.reason) + result.repeats
+	check.Brief = result.outcome + result.repeats
+	check.Reason = result.reason
 	return check
 }
 
+// resultParts describes a probe result.
+type resultParts struct {
+	outcome string // "fail in 1s"
+	reason  string // may be empty
+	repeats string // " (3 consecutive failures)", or ""
+}
+
 // describeLastResult describes the latest probe result and the number of consecutive occurrences.
-func describeLastResult(c *machine.CheckState, now machine.Instant, withAge bool) string {
+func describeLastResult(c *machine.CheckState, now machine.Instant, withAge bool) resultParts {
 	if len(c.Results) == 0 {
-		return "none yet"
+		return resultParts{outcome: "none yet"}
 	}
 	a := c.Results[len(c.Results)-1]
-	description := string(a.Outcome)
+	parts := resultParts{outcome: string(a.Outcome)}
 	if a.Latency > 0 {
-		description += " in " + format.Duration(time.Duration(a.Latency))
+		parts.outcome += " in " + format.Duration(time.Duration(a.Latency))
 	}
 	if withAge && a.At.Wall != 0 {
-		description += ", " + format.Duration(max(0, time.Duration(now.Wall-a.At.Wall))) + " ago"
+		parts.outcome += ", " + format.Duration(max(0, time.Duration(now.Wall-a.At.Wall))) + " ago"
 	}
 	if a.Reason != "" {
-		description += ": " + phasePrefix(a) + health.Reword(a.Describe())
+		parts.reason = phasePrefix(a) + health.Reword(a.Describe())
 	}
 	switch j := c.Judged; {
 	case j.Failures > 1:
-		description += fmt.Sprintf(" (%d consecutive failures)", j.Failures)
+		parts.repeats = fmt.Sprintf(" (%d consecutive failures)", j.Failures)
 	case j.Inconclusive > 1:
-		description += fmt.Sprintf(" (%d consecutive inconclusive results)", j.Inconclusive)
+		parts.repeats = fmt.Sprintf(" (%d consecutive inconclusive results)", j.Inconclusive)
 	}
-	return description
+	return parts
 }
 
 // phasePrefix returns the phase that a network probe reached, as a prefix for its reason. It

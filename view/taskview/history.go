@@ -75,12 +75,12 @@ func describeFinishedRelease(v *taskdir.View, s Status, now time.Time) string {
 	if s.State != machine.Killed || v.State.Kill == nil {
 		return s.Note(now)
 	}
-	if cause, ok := ParseUndoReason(s.Reason); ok {
+	if cause, ok := v.State.UndoCause(); ok {
 		label := "undone: "
 		if !cause.HadPrevious {
 			label = "failed: "
 		}
-		return label + cause.String() + FinalFailureSuffix(&v.State)
+		return label + cause.Finding() + FinalFailureSuffix(&v.State)
 	}
 	description := s.Cause
 	if reason := v.State.Kill.Reason; reason != "" {

@@ -28,6 +28,11 @@ type ProcessOverview struct {
 	// ExitReason explains LastExit. It may quote the process's output.
 	ExitReason string `json:"exit_reason,omitempty"`
 
+	// These are absent before 0.16.
+	StoppedBy  health.StopRule `json:"stopped_by,omitempty"`  // the rule that has failed the run of LastExit
+	StoppingBy health.StopRule `json:"stopping_by,omitempty"` // the same for a live run that is being stopped
+	StopReason string          `json:"stop_reason,omitempty"` // why the live run is being stopped or killed
+
 	Runs []RunOverview `json:"runs,omitempty"` // absent before 0.14
 }
 
@@ -41,6 +46,10 @@ type CheckOverview struct {
 
 	// Result describes the last probe in full. It may quote a request, a response or output.
 	Result string `json:"result,omitempty"`
+
+	// Brief is Result without Reason, which is why the last probe did not pass. Both are absent before 0.16.
+	Brief  string `json:"brief,omitempty"`
+	Reason string `json:"reason,omitempty"`
 }
 
 // Overview returns the task's processes and checks in the order of its file.
@@ -59,7 +68,7 @@ func (s Status) Overview(now machine.Instant) Overview {
 
 func (s Status) processOverview(p machine.ProcessState, now machine.Instant) ProcessOverview {
 	p = ForDisplay(p, s.State.IsTerminal())
-	o := ProcessOverview{Name: p.Name, State: string(p.State), Restarts: max(0, p.Runs-1), Note: health.Reword(s.overviewNote(p, now))}
+	o := ProcessOverview{Name: p.Name, State: string(p.State), Restarts: p.Restarts(), Note: health.Reword(s.overviewNote(p, now))}
 	exited := lastExitedRun(&p)
 	if exited != nil {
 		o.LastExit = cmp.Or(DescribeExit(exited.Exit, exited.Signal, exited.Core), strings.ToLower(string(exited.State)))
@@ -67,6 +76,15 @@ func (s Status) processOverview(p machine.ProcessState, now machine.Instant) Pro
 			o.LastExit += ", " + note
 		}
 		o.ExitReason = health.Reword(exited.Reason)
+		o.StoppedBy = exited.StopRule()
+	}
+	switch run := p.Last(); {
+	case run == nil || !run.Live():
+	case run.Kill != "":
+		o.StopReason = DescribeCause(run.Kill)
+	case run.Stop != nil:
+		o.StoppingBy = run.Stop.Cause.StopRule()
+		o.StopReason = StopReason(run)
 	}
 	waitsAfterFailure := p.State == machine.Waiting && p.HeldBy == "" && exited != nil && exited.State == machine.RunFailed
 	o.Broken = p.State == machine.RunFailed || waitsAfterFailure || HasUnhealthyCheck(&p)

@@ -97,6 +97,9 @@ func (f *RecordFormatter) formatTaskRecord(r machine.Record) (line string, ok bo
 	case machine.Unkillable:
 		return strings.Join(machine.DescribeUnkillable(r.Processes), "; "), len(r.Processes) > 0
 	case machine.Cleaning:
+		if s := f.State; s != nil && (s.ResultDependsOnFinals || s.FinalFailed) {
+			return fmt.Sprintf("task cleaning up, result will be %s if the final processes succeed: %s", r.Result, r.Reason), true
+		}
 		return fmt.Sprintf("task cleaning up, result will be %s: %s", r.Result, r.Reason), true
 	case machine.Calling:
 		return fmt.Sprintf("lifecycle call: %s", r.Step), true

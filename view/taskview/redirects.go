@@ -9,8 +9,9 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// An HTTP check accepts any status below 400, and follows no redirect. A server that redirects /health to
-// /health/, to HTTPS or to a login page thus passes without running its health endpoint.
+// An HTTP check accepts any status below 400, and follows no redirect to another scheme, host or port; without
+// task.FollowRedirects, it follows none at all. A server that redirects to HTTPS thus passes without running
+// its health endpoint.
 
 // redirectStatuses are the HTTP statuses that a client would follow.
 var redirectStatuses = []int{301, 302, 303, 307, 308}

@@ -1,7 +1,6 @@
 package taskview
 
 import (
-	"slices"
 	"time"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -22,7 +21,7 @@ type RunOverview struct {
 // RunOverviews returns the retained runs of a process, oldest first.
 func RunOverviews(p *machine.ProcessState) (runs []RunOverview) {
 	for _, run := range p.History {
-		o := RunOverview{Run: run.Run, State: run.State, Uptime: Uptime(run)}
+		o := RunOverview{Run: run.Run, State: run.State, Uptime: runUptime(run)}
 		if run.Stop != nil {
 			o.StopSignal = time.Unix(0, run.Stop.At.Wall)
 		}
@@ -31,8 +30,8 @@ func RunOverviews(p *machine.ProcessState) (runs []RunOverview) {
 	return runs
 }
 
-// Uptime returns how long the main process of a run has lived.
-func Uptime(run machine.Run) time.Duration {
+// runUptime returns how long the main process of a run has lived.
+func runUptime(run machine.Run) time.Duration {
 	const lingerTime = time.Second // the shim waits this long for what a process has left behind
 	switch {
 	case run.Started == machine.Instant{}:
@@ -43,31 +42,4 @@ func Uptime(run machine.Run) time.Duration {
 		return time.Duration(run.Ended.Boot-run.Started.Boot) - lingerTime
 	}
 	return time.Duration(run.Ended.Boot - run.Started.Boot)
-}
-
-// KeepsExitingWarning follows the name of a process for which BeganToExit is true.
-const KeepsExitingWarning = "keeps exiting with status 0, although it stayed up in the previous task; " +
-	"a server must stay in the foreground, and a periodic process must set min_duration"
-
-// BeganToExit reports whether a process stayed up in one task, and keeps exiting with status 0 in the next.
-// A server that goes into the background does that, and each restart kills it, although nothing fails.
-//
-// The process has stayed up if it never exited with status 0, and if its last run did not fail and lasted
-// longer than one of the new runs. Otherwise it may be a poller that was replaced during its first run.
-func BeganToExit(before, after []RunOverview) bool {
-	const minExits = 2
-	hasSucceeded := func(r RunOverview) bool { return r.State == machine.RunSuccess }
-	if len(before) == 0 || slices.ContainsFunc(before, hasSucceeded) {
-		return false
-	}
-	last := before[len(before)-1]
-	exits := 0
-	wasOutlasted := false
-	for _, run := range after {
-		if hasSucceeded(run) {
-			exits++
-			wasOutlasted = wasOutlasted || run.Uptime < last.Uptime
-		}
-	}
-	return last.State != machine.RunFailed && exits >= minExits && wasOutlasted
 }

@@ -47,9 +47,11 @@ type Status struct {
 	Counts     machine.Counts         `json:"counts"`
 	Processes  []machine.ProcessState `json:"processes,omitempty"`
 
+	UndoCause health.Undo `json:"undo_cause,omitzero"` // why its deployment has stopped it, if it has
+
 	Summary  health.Summary   `json:"summary,omitzero"`  // the same as a scheduler receives
 	Health   string           `json:"health,omitempty"`  // Summary in one word; see docs/guides/health-checks.md
-	Restarts int              `json:"restarts"`          // runs of all processes, excluding the first of each
+	Restarts int              `json:"restarts"`          // see machine.ProcessState.Restarts
 	Failing  []FailingProcess `json:"failing,omitempty"` // currently failing processes
 
 	Checks  []machine.CheckState `json:"checks,omitempty"`  // task-level checks; see also Processes
@@ -72,8 +74,9 @@ type Status struct {
 
 	Redirects []Redirect `json:"-"` // in JSON, the results of the checks have the statuses
 
-	// NewStatus leaves these two to commands.
+	// NewStatus leaves these three to commands.
 	PendingUndo  *taskdir.PendingUndo `json:"pending_undo,omitempty"`
+	StartRetry   *taskdir.StartRetry  `json:"start_retry,omitempty"`
 	CommandFlags string               `json:"-"` // for the command that goes back, such as " --root DIR"
 
 	Announced *string `json:"announced,omitempty"` // the task's ZooKeeper node; empty if it should be announced but is not
@@ -82,6 +85,9 @@ type Status struct {
 	// namespace. A process that has just exited has 0.
 	HostPIDs map[string]int `json:"-"`
 }
+
+// HasUndoCause reports whether the task's deployment has stopped it.
+func (s Status) HasUndoCause() bool { return s.UndoCause != health.Undo{} }
 
 // NewStatus returns the status of a task.
 func NewStatus(v *taskdir.View, now time.Time) Status {
@@ -93,12 +99,13 @@ func NewStatus(v *taskdir.View, now time.Time) Status {
 		Announced: v.Announced, Failing: failingProcesses(v.State.Processes, now),
 	}
 	s.Cause = Cause(v)
+	s.UndoCause, _ = v.State.UndoCause()
 	s.AwaitedSteps = AwaitedSteps(v)
 	s.Redirects = Redirects(v)
 	s.Summary = v.Summary()
 	s.Health = s.healthWord(v)
 	for _, p := range s.Processes {
-		s.Restarts += max(0, p.Runs-1)
+		s.Restarts += p.Restarts()
 	}
 	s.HostPIDs = hostPIDs(v)
 	if v.Orphan != nil {
@@ -151,7 +158,11 @@ func redactTails(processes []machine.ProcessState) []machine.ProcessState {
 
 // Problems describes problems caused by Dewar or the kernel rather than by the task.
 func (s Status) Problems() []string {
-	return slices.Concat(s.Trouble, machine.DescribeUnkillable(s.Unkillable))
+	problems := slices.Concat(s.Trouble, machine.DescribeUnkillable(s.Unkillable))
+	if s.StartRetry != nil {
+		problems = append(problems, DescribeStartRetry(s.StartRetry, s.ID, s.CommandFlags))
+	}
+	return problems
 }
 
 func (s Status) state() string {
@@ -201,9 +212,7 @@ func (s Status) text(now machine.Instant, thermos bool) string {
 	if s.Permission != nil && s.State == machine.Active {
 		fmt.Fprintf(&b, "  %s\n", text.Printable(s.Permission.Describe(now.Boot)))
 	}
-	for _, process := range slices.Sorted(maps.Keys(s.OutdatedSecrets)) {
-		names := AbbreviateList(s.OutdatedSecrets[process])
-		note := fmt.Sprintf(`%s runs with an outdated secret (%s); run "dewar restart %s %s"`, process, names, s.ID, process)
+	for _, note := range DescribeOutdatedSecrets(s.ID, s.OutdatedSecrets) {
 		fmt.Fprintf(&b, "  %s\n", text.Printable(note))
 	}
 	for _, t := range s.Problems() {

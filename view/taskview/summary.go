@@ -80,10 +80,9 @@ func (s Status) lastOutput(process string) string {
 	return ""
 }
 
-func outputSuffix(f health.Failure) string {
+func outputSuffix(f health.Failure) string { return health.WithOutput("", quoteLastLine(f)) }
+
+func quoteLastLine(f health.Failure) string {
 	f.Output = LastLine(text.StripEscapes(f.Output))
-	if output := f.QuoteOutput(); output != "" {
-		return health.OutputLabel + output
-	}
-	return ""
+	return f.QuoteOutput()
 }

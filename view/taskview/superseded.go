@@ -16,7 +16,7 @@ func WithoutSuperseded(statuses []Status) []Status {
 		supersedes := func(other Status) bool {
 			return other.Launched.After(s.Launched) || !other.State.IsTerminal() && other.Since.After(s.Since)
 		}
-		return s.State.IsTerminal() && slices.ContainsFunc(lineages[s.lineage()], supersedes)
+		return s.State.IsTerminal() && s.StartRetry == nil && slices.ContainsFunc(lineages[s.lineage()], supersedes)
 	})
 }
 

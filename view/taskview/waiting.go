@@ -64,6 +64,13 @@ func DescribePendingUndo(u *taskdir.PendingUndo, now time.Time, flags string) st
 	return description + "; " + GoBackAdvice(u.Previous, flags)
 }
 
+// DescribeStartRetry says why the task with an ID is still down after a restart or replacement has stopped
+// it. flags is appended to the suggested command.
+func DescribeStartRetry(retry *taskdir.StartRetry, id, flags string) string {
+	return fmt.Sprintf(`a restart or replacement is being retried by process %d until this error ends: %s; to cancel it, run "dewar stop %s%s"`,
+		retry.PID, retry.Error, id, flags)
+}
+
 // GoBackAdvice says how to go back to the task with an ID. flags is appended to the command.
 func GoBackAdvice(id, flags string) string {
 	return fmt.Sprintf(`to go back, run "dewar start --replace %s%s"`, id, flags)

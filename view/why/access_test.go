@@ -148,7 +148,7 @@ func TestHungMountIsNotAccessed(t *testing.T) {
 
 // explainTakenPort returns the findings about a task with this shim, whose port the test listens on.
 func explainTakenPort(t *testing.T, shim int) string {
-	x := explainAlone(writeTask(t, webTask, task.Launch{}, nil), "", true, nil)
+	x := newExplainer(writeTask(t, webTask, task.Launch{}, nil), "", true, nil)
 	x.view.Shim = shim
 	x.view.Launch.Ports = map[string]int{"http": listenOnAnyPort(t)}
 	x.explainPeers(&failure{process: "web"})

@@ -20,7 +20,7 @@ func (e *Explanation) DisplayDetails() (details []Detail) {
 		if e.hasErrorInCause(f) {
 			f.shortText = taskview.CheckReport{ID: f.check.ID, State: f.check.State}.String()
 		}
-		details = append(details, Detail{Label: f.label, Text: cmp.Or(f.shortText, f.text)})
+		details = append(details, Detail{Label: f.label, Text: cmp.Or(f.shortText, f.text), Evidence: f.evidence})
 	}
 	return details
 }

@@ -9,13 +9,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/jobs"
-	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // These lines are from Caddy 2.6.2, whose backend is down.
@@ -87,6 +87,15 @@ func TestJSONLogFitsOneScreen(t *testing.T) {
 	}
 }
 
+// markUndone gives a task the kill request of a deployment that has failed.
+func markUndone(v *taskdir.View, undo health.Undo) {
+	undo.Verdict = "did not become ready"
+	undo.HadPrevious = true
+	kill := machine.KillRequested{Reason: undo.Reason(), Cause: health.KillCause{Kind: health.KillForUndo, Undo: undo}}
+	v.State.Kill = &machine.KillRequest{KillRequested: kill}
+	v.State.Reason = kill.Reason
+}
+
 // The reason of a task that its deployment has stopped includes the failure and a line of output.
 func TestUndoneTaskStatesFailureOnce(t *testing.T) {
 	const line = "dialing backend: dial tcp 127.0.0.1:29362: connect: connection refused status=502"
@@ -97,7 +106,7 @@ func TestUndoneTaskStatesFailureOnce(t *testing.T) {
 	v.State.State = machine.Killed
 	v.State.Result = machine.Killed
 	for quoted, wantsStderr := range map[string]bool{line: false, "another line": true} {
-		v.State.Reason = taskview.UndoReason("did not become ready", failure+`; last output: "`+quoted+`"`, true)
+		markUndone(v, health.Undo{Failure: failure, Output: `"` + quoted + `"`})
 		e := Explain(v, AllProcesses, TaskOnly)
 		report := e.String()
 		if strings.Count(report, failure) != 1 || strings.Count(report, line) != 1 || strings.Contains(report, "stderr:") != wantsStderr {
@@ -149,7 +158,7 @@ func TestUndoneTaskQuotesUnhealthyProcess(t *testing.T) {
 		v := unhealthyTask(t)
 		v.State.State = machine.Killed
 		v.State.Result = machine.Killed
-		v.State.Reason = taskview.UndoReason("did not become ready", "a timeout", true)
+		markUndone(v, health.Undo{Failure: "a timeout"})
 		v.State.Processes[0].Checks[0].Judged.Verdict = verdict
 		for i := range v.State.Processes {
 			run := v.State.Processes[i].Last()

@@ -1,7 +1,9 @@
 package why
 
 import (
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -21,10 +23,10 @@ type Explanation struct {
 	// limit, and nothing was recently killed for lack of memory.
 	Operational bool
 
-	facts     []fact             // in order of relevance
-	causeFact fact               // from which Cause is; the zero value if that is a supervision problem
-	undoCause taskview.UndoCause // that Cause includes, if a deployment has stopped the task
-	openPorts string             // see describeOpenPorts
+	facts     []fact      // in order of relevance
+	causeFact fact        // from which Cause is; the zero value if that is a supervision problem
+	undoCause health.Undo // that Cause includes, if a deployment has stopped the task
+	openPorts string      // see describeOpenPorts
 
 	// See the fields of Report.
 	problems []string
@@ -44,6 +46,8 @@ type fact struct {
 	run     *machine.Run         // that it describes or quotes, or nil
 	check   taskview.CheckReport // that it describes, or that has stopped run; otherwise the zero value
 	line    string               // the one line that shortText quotes, without notes; "" if there are none or several
+
+	evidence Evidence // see Detail
 }
 
 // audience selects the forms of an explanation that include a fact.
@@ -65,6 +69,14 @@ const (
 type Detail struct {
 	Label string `json:"label"`
 	Text  string `json:"text"` // has several lines only if it is the output of a process
+
+	Evidence Evidence `json:"-"` // set if Text ends with the directory of saved evidence; only in DisplayDetails
+}
+
+// Evidence identifies evidence that was saved for a run.
+type Evidence struct {
+	Run task.RunID
+	For string
 }
 
 // FromLogs reports whether the detail repeats one of the Excerpts or is a command that prints a log.
@@ -125,12 +137,15 @@ func (e *Explanation) AppendLogsFlags(flags string) {
 // OneLine returns the cause with its most telling detail: the ports of a server that refuses its probes, or
 // the last output of a failed run. It reveals nothing about the host, and no more of the logs than the
 // task's status does. v is the view that was explained.
-func (e *Explanation) OneLine(v *taskdir.View) string {
+func (e *Explanation) OneLine(v *taskdir.View) string { return health.WithOutput(e.OneLineParts(v)) }
+
+// OneLineParts returns OneLine without the quoted output, and that output, which may be empty.
+func (e *Explanation) OneLineParts(v *taskdir.View) (cause, output string) {
 	if steps := taskview.AwaitedSteps(v); e.Operational && len(steps) > 0 {
-		return taskview.DescribeAwaitedSteps(steps)
+		return taskview.DescribeAwaitedSteps(steps), ""
 	}
 	if e.openPorts != "" {
-		return e.openPorts + "; " + e.Cause
+		return e.openPorts + "; " + e.Cause, ""
 	}
-	return taskview.WithLastOutput(v, e.Cause)
+	return e.Cause, taskview.LastOutput(v, e.Cause)
 }

@@ -26,8 +26,8 @@ type failure struct {
 func (x *explainer) explainSurroundings(o *output) {
 	f := &failure{process: o.id.Process, end: o.end, errors: x.format(x.Report().Details)}
 	var log []string
-	for _, lines := range o.streams {
-		for _, l := range lines {
+	for _, s := range o.streams {
+		for _, l := range s.Lines() {
 			log = append(log, l.Text)
 		}
 	}

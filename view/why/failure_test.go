@@ -15,7 +15,7 @@ func TestStarvedCheck(t *testing.T) {
 		v := unhealthyTask(t)
 		v.State.Processes[0].Checks[0].Judged = judge.State{Verdict: judge.Healthy, Inconclusive: probes}
 		got := Explain(v, AllProcesses, TaskOnly).String()
-		if listed := ExhaustsResource(v); listed != want || strings.Contains(got, "stderr:") != want {
+		if listed := ExhaustsResource(v, usage.NewReader()); listed != want || strings.Contains(got, "stderr:") != want {
 			t.Errorf("after %d inconclusive probes: listed is %v, got\n%s", probes, listed, got)
 		}
 	}

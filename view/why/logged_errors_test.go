@@ -26,8 +26,7 @@ func TestLoggedErrors(t *testing.T) {
 	} {
 		v := unhealthyTask(t)
 		must(t, os.WriteFile(v.Dir.Logs(task.RunID{Process: "web"})+"/stderr", []byte(log), 0o600))
-		x := explainAlone(v, "db", false, func(os.FileInfo) bool { return true })
-		x.facts = nil
+		x := newExplainer(v, "db", false, allowAll)
 		x.addLoggedErrors(x.readOutput("web", &c.run))
 		var got []string
 		for _, d := range x.Report().Details {

@@ -72,8 +72,12 @@ func (x *explainer) explainProcess(p *machine.ProcessState) {
 func (x *explainer) explainFailure(p *machine.ProcessState, run *machine.Run, fatal bool) {
 	x.explained[p.Name] = true
 	x.addRunCause(p.Name, run)
-	if run.State == machine.RunSuccess {
+	switch {
+	case run.State != machine.RunSuccess:
+	case !leftNoProcesses(run):
 		x.add("hint", backgroundHint(p.Name))
+	case taskview.Definition(x.view, p.Name).StayUp:
+		x.add("hint", health.StayUpAdvice)
 	}
 	hasOutput := x.explainOutput(p.Name, run)
 	if fatal {
@@ -166,6 +170,8 @@ func decodedFailureKind(r *machine.Run) string {
 // being killed together with one that did.
 func isOOMVictim(r *machine.Run) bool { return r != nil && r.OOM != nil && r.OOM.Kills > 0 }
 
+const finalRule = "the task fails unless its final processes succeed or are ephemeral"
+
 // describeFatalRule describes the rule by which the failure of a process failed the task.
 func (x *explainer) describeFatalRule(p *machine.ProcessState) string {
 	switch limit := x.view.Launch.Task.MaxFailures; {
@@ -173,6 +179,8 @@ func (x *explainer) describeFatalRule(p *machine.ProcessState) string {
 		return "an OOM kill fails the whole task (oom: task)"
 	case x.view.FailureRule == machine.FailedByDeadlock:
 		return x.describeRetryRule(p) + " and no other process could start, so the task failed"
+	case x.view.FailureRule == machine.FailedByFinal:
+		return x.describeRetryRule(p) + "; " + finalRule
 	case limit > 1:
 		return fmt.Sprintf("%s; the task failed after %d failed processes (task max_failures: %d)", x.describeRetryRule(p), limit, limit)
 	}
@@ -355,7 +363,7 @@ func (x *explainer) explainEvidence(process string, run *machine.Run) {
 		if e.Failure != "" {
 			x.addf("evidence", "not collected for %s (%s): %s", id, e.For, e.Failure)
 		} else {
-			x.add("evidence", "saved in the task directory under "+id.EvidenceDir(e.For))
+			x.appendCause(fact{label: "evidence", text: "saved in the task directory under " + id.EvidenceDir(e.For), evidence: Evidence{Run: id, For: e.For}})
 			x.suggestCapture(filepath.Join(string(x.view.Dir), id.EvidenceDir(e.For)))
 		}
 	}

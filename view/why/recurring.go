@@ -10,7 +10,6 @@ import (
 	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )
@@ -31,10 +30,11 @@ const (
 
 // recurrence is the latest line of a kind, and the number of such lines.
 type recurrence struct {
-	taskdir.Line
+	logscan.Line
+	process string
 	count   int
 	pattern string // Text, with * for the words that vary
-	decoded string // like pattern, for the results of logscan.Quote
+	decoded string // like pattern, for String
 }
 
 // RecurringLines returns the details of Explain that quote the most frequent lines of a running process,
@@ -51,17 +51,17 @@ func (x *explainer) quoteRecurringLines() {
 	now := time.Unix(0, x.now.Wall)
 	quoted := 0
 	for _, r := range x.readRecurrences(maxKindsPerStream) {
-		if quoted == maxKindsPerTask || x.shown[lineKind(r.Text)] {
+		if quoted == maxKindsPerTask || x.shown[lineKind(r.Undecoded())] {
 			continue
 		}
 		quoted++
 		age := format.Duration(max(0, now.Sub(r.At)))
 		describe := func(pattern string) string {
-			line := printableLine(text.TruncateMiddle(pattern, maxQuoteBytes))
-			return fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.Process, r.count, line, age)
+			line := logscan.Line{Text: text.TruncateMiddle(pattern, maxQuoteBytes)}.Undecoded()
+			return fmt.Sprintf("%s, %d lines like: %s  [%s ago]", r.process, r.count, line, age)
 		}
 		f := fact{label: labelLogged, text: describe(r.pattern), shortText: describe(r.decoded)}
-		isRepeat := x.markDisplayed(r.Process, logscan.DecodedKey(text.StripEscapes(r.Text)))
+		isRepeat := x.markDisplayed(r.process, r.Line)
 		if isRepeat {
 			f.audience = forScripts
 		}
@@ -77,9 +77,11 @@ func (x *explainer) readRecurrences(limit int) (all []recurrence) {
 			if !isLive(p) || (x.Process != "" && x.Process != p.Name) {
 				continue
 			}
-			lines := redactLines(x.readLog(task.RunID{Process: p.Name, Run: p.Last().Run}, stream))
-			kinds := countRecurrences(lines, time.Unix(0, x.now.Wall))
-			all = append(all, kinds[:min(len(kinds), limit)]...)
+			kinds := countRecurrences(x.readLines(p.Name, p.Last(), stream), time.Unix(0, x.now.Wall))
+			for _, r := range kinds[:min(len(kinds), limit)] {
+				r.process = p.Name
+				all = append(all, r)
+			}
 		}
 	}
 	return all
@@ -88,14 +90,18 @@ func (x *explainer) readRecurrences(limit int) (all []recurrence) {
 // sourcePathRE matches a place such as lib/app.rb:3, but no host and port.
 var sourcePathRE = regexp.MustCompile(`(^| )[^ :]*/[^ :]*\.\pL+[:(]\d`)
 
-func isIndented(l taskdir.Line) bool { return strings.IndexAny(l.Text, " \t") == 0 }
+func isIndented(l logscan.Line) bool { return strings.IndexAny(l.Text, " \t") == 0 }
 
 // withoutFrames removes the stack traces that were written at once with the line above them. It keeps
 // what may be a message: a line that has no source path, or that indented ones follow.
-func withoutFrames(lines []taskdir.Line) (kept []taskdir.Line) {
+func withoutFrames(lines []logscan.Line) (kept []logscan.Line) {
 	const maxWriteTime = 100 * time.Millisecond
+	var texts []string
+	for _, l := range lines {
+		texts = append(texts, l.Undecoded())
+	}
 	next := 0
-	for _, t := range logscan.FindTraces(textsOf(lines)) {
+	for _, t := range logscan.FindTraces(texts) {
 		if lines[t.End-1].At.Sub(lines[t.Head].At) > maxWriteTime {
 			continue
 		}
@@ -113,7 +119,7 @@ func withoutFrames(lines []taskdir.Line) (kept []taskdir.Line) {
 
 // countRecurrences returns the recurring kinds of lines, the most frequent first. An indented line
 // continues the one before it, and so does a stack trace.
-func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) {
+func countRecurrences(lines []logscan.Line, now time.Time) (kinds []recurrence) {
 	lines = withoutFrames(lines)
 	index := make(map[string]int)
 	for _, l := range slices.Backward(lines[max(0, len(lines)-maxCountedLines):]) {
@@ -123,12 +129,12 @@ func countRecurrences(lines []taskdir.Line, now time.Time) (kinds []recurrence) 
 		}
 		if _, ok := index[kind]; !ok {
 			index[kind] = len(kinds)
-			kinds = append(kinds, recurrence{Line: l, pattern: l.Text, decoded: logscan.Quote(l.Text)})
+			kinds = append(kinds, recurrence{Line: l, pattern: l.Text, decoded: l.String()})
 		}
 		r := &kinds[index[kind]]
 		r.count++
 		r.pattern = maskDifferences(r.pattern, l.Text)
-		r.decoded = maskDifferences(r.decoded, logscan.Quote(l.Text))
+		r.decoded = maskDifferences(r.decoded, l.String())
 	}
 	sorting.Stable(kinds, func(a, b recurrence) int { return b.count - a.count })
 	return slices.DeleteFunc(kinds, func(r recurrence) bool { return r.count < minRecurrences })

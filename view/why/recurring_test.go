@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/internal/logscan"
 )
 
 func TestCountRecurrences(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	var lines []taskdir.Line
+	var lines []logscan.Line
 	write := func(count int, age time.Duration, format string) {
 		for i := range count {
-			lines = append(lines, taskdir.Line{At: now.Add(-age), Text: fmt.Sprintf(format, i)})
+			lines = append(lines, logscan.Line{At: now.Add(-age), Text: fmt.Sprintf(format, i)})
 		}
 	}
 	write(20, time.Hour, "old %d")
@@ -47,9 +47,9 @@ func TestRecurringErrorIsNoFrame(t *testing.T) {
 	} {
 		now := time.Now()
 		request := append([]string{"GET /orders", message}, slices.Repeat([]string{next}, 6)...)
-		var lines []taskdir.Line
+		var lines []logscan.Line
 		for _, text := range slices.Repeat(request, 3) {
-			lines = append(lines, taskdir.Line{At: now, Text: text})
+			lines = append(lines, logscan.Line{At: now, Text: text})
 		}
 		if !slices.ContainsFunc(countRecurrences(lines, now), func(r recurrence) bool { return r.Text == message }) {
 			t.Errorf("%q is not counted", message)

@@ -39,23 +39,23 @@ type resource struct {
 
 // ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
 // processes or memory, or is too starved to be probed, even if nothing has failed yet.
-func ExhaustsResource(v *taskdir.View) bool {
+func ExhaustsResource(v *taskdir.View, reader usage.Reader) bool {
 	checks := liveChecks(&v.State)
 	for i := range checks {
 		if isStarved(&checks[i]) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(readResources(v, ""), func(r resource) bool { return r.exhausted })
+	return slices.ContainsFunc(readResources(v, "", reader), func(r resource) bool { return r.exhausted })
 }
 
 // readResources returns the notable resources of a task and of a process, or of all its processes
 // if process is "". Usage that cannot be read is omitted; dewar top reports the error.
-func readResources(v *taskdir.View, process string) []resource {
+func readResources(v *taskdir.View, process string, reader usage.Reader) []resource {
 	if v.Finished() || v.Rebooted {
 		return nil
 	}
-	sample, err := usage.Read(v)
+	sample, err := reader.Read(v)
 	if err != nil {
 		return nil
 	}

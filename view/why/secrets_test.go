@@ -25,6 +25,7 @@ import (
 func addSecret(t *testing.T, v *taskdir.View) string {
 	path := filepath.Join(t.TempDir(), "password")
 	id := task.RunID{Process: "web"}
+	v.Launch.Task.Processes[0].SecretFiles = map[string]string{"PASSWORD": "password"}
 	must(t, client.WriteSpec(v.Dir, id, protocol.Spec{Args: []string{"web"}, Cwd: "/", Dest: "file", Mode: "standard", LogDir: "logs", SecretFiles: []string{"PASSWORD=" + path}}),
 		os.MkdirAll(v.Dir.Logs(id), 0o700))
 	return path
@@ -48,12 +49,22 @@ func TestExplanationRevealsNothing(t *testing.T) {
 		if err := errors.Join(os.WriteFile(secretPaths[i], []byte(log.Secret), 0o600), os.WriteFile(logPath, []byte(logged), 0o600)); err != nil {
 			t.Fatal(err)
 		}
+		v.State.Processes[0].Last().Forked = taskdir.Now() // after the secret was written
 		e := Explain(v, AllProcesses, TaskOnly)
 		if !strings.Contains(e.String(), "stderr:") {
 			t.Fatalf("the log is not quoted:\n%s", e)
 		}
 		leaky.Check(t, "the text", e.String())
 		leaky.Check(t, "the excerpts of a page", fmt.Sprint(e.Excerpts))
+
+		leaky.Check(t, "the report for job why", ExplainForCluster(v).String())
+		quoted := QuoteTask(v, "web")
+		if len(quoted) == 0 {
+			t.Fatal("job run gets no line")
+		}
+		for _, l := range quoted {
+			leaky.Check(t, "a line for job run and job why", l.Text)
+		}
 
 		report := e.Report()
 		leaky.CheckSecret(t, "tails", fmt.Sprint(report.Tails))
@@ -64,6 +75,18 @@ func TestExplanationRevealsNothing(t *testing.T) {
 		}
 		leaky.Check(t, "the JSON", string(encoded))
 	})
+}
+
+// The log has a value that the host can no longer mask, so only what the supervisor has stored leaves the host.
+func TestReplacedSecretStaysOnHost(t *testing.T) {
+	v := failedTask(t, "web", "wrong password xxxxx")
+	must(t, os.WriteFile(addSecret(t, v), []byte("another-5582"), 0o600),
+		os.WriteFile(v.Dir.Logs(task.RunID{Process: "web"})+"/stderr", []byte("wrong password kettle-4471\n"), 0o600))
+	for _, got := range []string{ExplainForCluster(v).String(), fmt.Sprint(QuoteTask(v, "web"))} {
+		if strings.Contains(got, "kettle") || !strings.Contains(got, "wrong password xxxxx") {
+			t.Errorf("got %s, want only the stored line", got)
+		}
+	}
 }
 
 func TestTailsKeepURLs(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 )
 
 // taskWithExits returns a task whose process has passed its checks and succeeded in each of its runs.
@@ -35,7 +36,7 @@ func TestPollerThatChecksItsServerIsNotReported(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			v := taskWithExits(t, "check: {tcp: {port: 80}}", false, []int{2, 2, 2})
 			addServer(v)
-			if got := Warnings(v); len(got) > 0 {
+			if got := Warnings(v, usage.NewReader()); len(got) > 0 {
 				t.Errorf("got warnings %q, want none", got)
 			}
 		})

@@ -54,7 +54,7 @@ func (x *explainer) explainResult() {
 		return
 	}
 	x.addCause(taskview.Cause(v))
-	x.undoCause, _ = taskview.ParseUndoReason(s.Reason)
+	x.undoCause, _ = s.UndoCause()
 	switch v.FailureRule {
 	case machine.FailedByHealthCheck:
 		if c := taskview.FailedCheck(s); c != nil && c.Why != "" {
@@ -71,6 +71,8 @@ func (x *explainer) explainResult() {
 		}
 	case machine.FailedByDiskLimit:
 		x.add("rule", "exceeding resources.disk fails the task")
+	case machine.FailedByFinal:
+		x.add("rule", finalRule)
 	}
 	if s.Detached != "" && v.Finished() {
 		x.addDetail("fix", taskview.DetachedFix)
@@ -83,8 +85,12 @@ func (x *explainer) explainResult() {
 // explainShutdown explains what a task that is being stopped is still waiting for.
 func (x *explainer) explainShutdown() {
 	progress := x.view.StopProgress(x.now)
-	if len(progress) > 0 {
-		x.addf("result", "the task will be %s", x.view.State.Result)
+	switch s := &x.view.State; {
+	case len(progress) == 0:
+	case s.ResultDependsOnFinals:
+		x.addf("result", "the task will be %s if its final processes succeed", s.Result)
+	default:
+		x.addf("result", "the task will be %s", s.Result)
 	}
 	for _, line := range progress {
 		x.add("stopping", line)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -19,17 +20,18 @@ import (
 // with the command that explains it. v is the view that was explained, and flags are for that command. It reads
 // the failed task with the caller's permissions, and does nothing if that task is gone.
 func (e *Explanation) AppendUndoCause(v *taskdir.View, flags string) {
-	id, ok := taskview.ParseUndoNote(v.State.Undo)
-	if !ok || id == v.ID { // a task that has reused the ID was removed
+	id := v.State.UndoneTask
+	if id == "" || id == v.ID { // a task that has reused the ID was removed
 		return
 	}
 	failed, err := taskdir.Read(task.Dir(filepath.Join(filepath.Dir(string(v.Dir)), id)))
 	if err != nil || failed.ID != id || !failed.Finished() {
 		return
 	}
-	cause := taskview.WithLastOutput(failed, taskview.Cause(failed))
-	if undone, ok := taskview.ParseUndoReason(failed.State.Reason); ok {
-		cause = undone.String()
+	cause := taskview.Cause(failed)
+	cause = health.WithOutput(cause, taskview.LastOutput(failed, cause))
+	if undone, ok := failed.State.UndoCause(); ok {
+		cause = undone.Finding()
 	}
 	for i, f := range e.facts {
 		if f.text == v.State.Undo {
@@ -42,7 +44,7 @@ func (e *Explanation) AppendUndoCause(v *taskdir.View, flags string) {
 // deployment did. Their runs were killed and have not failed, so nothing else explains them.
 func (x *explainer) quoteUndoneChecks() {
 	s := &x.view.State
-	if !x.view.Finished() || x.undoCause == (taskview.UndoCause{}) {
+	if !x.view.Finished() || x.undoCause == (health.Undo{}) {
 		return
 	}
 	isUnhealthy := func(c machine.CheckState) bool { return c.Judged.Verdict == judge.Unhealthy }

@@ -8,13 +8,14 @@ import (
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
 // Warnings returns what may harm the users of a task that is not failing: a full disk, OOM kills
 // that its running processes have survived, a server that keeps exiting, and throttling.
-func Warnings(v *taskdir.View) (warnings []string) {
+func Warnings(v *taskdir.View, reader usage.Reader) (warnings []string) {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: true, mayRead: func(fs.FileInfo) bool { return true }}
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
@@ -30,7 +31,7 @@ func Warnings(v *taskdir.View) (warnings []string) {
 	for _, f := range x.facts {
 		warnings = append(warnings, f.text)
 	}
-	for _, r := range readResources(v, "") {
+	for _, r := range readResources(v, "", reader) {
 		if r.Label == labelCPU {
 			warnings = append(warnings, r.Text)
 		}
@@ -45,7 +46,7 @@ func (x *explainer) explainSurvivedLimits() {
 		return
 	}
 	for _, r := range x.readRecurrences(maxCountedLines) {
-		if limit := diagnoseLimit(x.view, r.Process, r.Text); limit != "" {
+		if limit := diagnoseLimit(x.view, r.process, r.Text); limit != "" {
 			x.addDetail("warning", limit)
 			x.Operational = false
 			return

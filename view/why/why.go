@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -29,12 +30,16 @@ const AllProcesses = ""
 
 // Explain explains the state of a process, or of the task if process is AllProcesses.
 func Explain(v *taskdir.View, process string, scope Scope) *Explanation {
-	return ExplainWithAccess(v, process, scope == TaskAndHost, func(fs.FileInfo) bool { return true })
+	return ExplainWithAccess(v, process, scope == TaskAndHost, allowAll)
 }
+
+func allowAll(fs.FileInfo) bool { return true }
 
 // ExplainForCluster explains a Mesos task to a user on another host, who reads logs through the scheduler.
 func ExplainForCluster(v *taskdir.View) *Explanation {
-	e := Explain(v, AllProcesses, TaskAndHost)
+	x := newExplainer(v, AllProcesses, true, allowAll)
+	x.requiresSecrets = true
+	e := x.explain()
 	for i, f := range e.facts {
 		if f.label != labelLogs {
 			continue
@@ -49,8 +54,12 @@ func ExplainForCluster(v *taskdir.View) *Explanation {
 
 // ExplainWithAccess is like Explain, but reads only the logs that mayRead allows.
 func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *Explanation {
-	x := explainAlone(v, process, inspectHost, mayRead)
-	if x.undiagnosed != nil && v.Launch != nil {
+	return newExplainer(v, process, inspectHost, mayRead).explain()
+}
+
+func (x *explainer) explain() *Explanation {
+	x.explainAlone()
+	if x.undiagnosed != nil && x.view.Launch != nil {
 		end := len(x.facts)
 		x.explainSurroundings(x.undiagnosed)
 		findings := x.facts[end:]
@@ -67,16 +76,22 @@ func ExplainWithAccess(v *taskdir.View, process string, inspectHost bool, mayRea
 	return &e
 }
 
-// explainAlone explains a task without its peers.
-func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
+func newExplainer(v *taskdir.View, process string, inspectHost bool, mayRead func(fs.FileInfo) bool) *explainer {
 	x := &explainer{view: v, now: taskdir.Now(), inspectHost: inspectHost, mayRead: mayRead, explained: map[string]bool{}}
 	x.shown = make(map[string]bool)
 	x.displayed = make(map[displayedLine]bool)
 	x.host = newHostState(v)
 	x.Explanation = Explanation{ID: v.ID, Process: process, State: v.State.State}
+	return x
+}
+
+// explainAlone explains the task without its peers.
+func (x *explainer) explainAlone() {
+	v := x.view
+	process := x.Process
 	x.addFailedTails(process)
-	if inspectHost {
-		x.resources = readResources(v, process)
+	if x.inspectHost {
+		x.resources = readResources(v, process, usage.NewReader())
 	}
 	if !v.Finished() { // a problem makes the recorded state unreliable, so it comes first
 		x.explainProblems()
@@ -104,7 +119,6 @@ func explainAlone(v *taskdir.View, process string, inspectHost bool, mayRead fun
 	if x.Cause == "" {
 		x.addCause("the task has not started yet")
 	}
-	return x
 }
 
 // maxDetails limits the length of an explanation.
@@ -124,9 +138,12 @@ type explainer struct {
 	explained   map[string]bool // by process name
 	shown       map[string]bool // the lineKind of each quoted line of output
 	displayed   map[displayedLine]bool
-	secrets     map[string]mask.Secrets // by process name; see secretsOf
+	secrets     map[string]mask.Secrets // by process name; see describeRun
 	slowProbe   bool                    // an unhealthy check got no prompt response
 	host        *hostState
+
+	// requiresSecrets is set if the explanation leaves the host; see mayQuoteLogs.
+	requiresSecrets bool
 }
 
 // addCause sets the cause or, if there already is one, adds a further cause as a detail.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/cron"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 )
@@ -134,9 +134,6 @@ func (m *migration) moveCronJob(ctx context.Context) error {
 		_, killErr := m.To.KillJob(ctx, m.key.String(), v1.Kill{Reason: "the job stays in Aurora"})
 		if killErr == nil && existing == nil { // a stopped job would stay
 			_, killErr = m.To.RemoveJob(ctx, m.key.String(), "the job stays in Aurora")
-		}
-		if client.IsNotFound(killErr) { // before log format 7, it is gone already
-			return err
 		}
 		return errors.Join(err, killErr)
 	case err != nil:

@@ -95,6 +95,8 @@ func (s *Source) post(ctx context.Context, to *url.URL, body []byte, result *res
 		}
 		request.Header.Set("Content-Type", "application/json")
 		request.Close = true // a POST on a connection that has just timed out would fail
+		// With GetBody, net/http repeats a request that HTTP/2 rejects, without a pause or a limit.
+		request.GetBody = nil
 		if user, password, found := strings.Cut(s.Login, ":"); found {
 			request.SetBasicAuth(user, password)
 		}

@@ -49,16 +49,16 @@ type Python struct {
 	Limits
 }
 
-// Read evaluates a file and applies bindings to its jobs or tasks, as one more call of bind
-// would. Errors in the file are of type file.Errors.
-func (p Python) Read(path string, bindings map[string]string) (*file.File, error) {
+// Parse evaluates the source of the file at path, and applies bindings to its jobs or tasks, as one
+// more call of bind would. Errors in the file are of type file.Errors.
+func (p Python) Parse(path string, source []byte, bindings map[string]string) (*file.File, error) {
 	program, err := exec.LookPath(cmp.Or(p.Program, "python3"))
 	if err != nil {
 		return nil, fmt.Errorf(`read %s: Aurora files require Python, but %s was not found; install it, set DEWAR_PYTHON, or run "dewar convert" on a host that has Python`, path, cmp.Or(p.Program, "python3"))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), evalTimeout)
 	defer cancel()
-	result, err := p.run(ctx, program, path, bindings)
+	result, err := p.run(ctx, program, path, source, bindings)
 	if err != nil {
 		return nil, fmt.Errorf("read %s with %s: %w", path, program, err)
 	}
@@ -86,7 +86,7 @@ func (p Python) Read(path string, bindings map[string]string) (*file.File, error
 }
 
 // run runs read.py and returns its result.
-func (p Python) run(ctx context.Context, program, path string, bindings map[string]string) ([]byte, error) {
+func (p Python) run(ctx context.Context, program, path string, source []byte, bindings map[string]string) ([]byte, error) {
 	resultReader, resultWriter, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -101,6 +101,7 @@ func (p Python) run(ctx context.Context, program, path string, bindings map[stri
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
 	output := &limitedWriter{w: p.Out, remaining: cmp.Or(p.MaxOutput, 64<<10)}
+	cmd.Stdin = bytes.NewReader(source)
 	cmd.Stdout = output
 	cmd.Stderr = output
 	cmd.ExtraFiles = []*os.File{resultWriter}

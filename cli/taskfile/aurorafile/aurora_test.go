@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/dewarhq/dewar/task/file"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -68,7 +69,8 @@ func describeFile(t *testing.T, name string) string {
 	if err != nil {
 		t.Fatalf("%v in\n%s", err, f.YAML())
 	}
-	if diff := cmp.Diff(read.Entries, same.Entries); diff != "" {
+	// A converted task is no longer Aurora's. A job still is, by its own fields.
+	if diff := cmp.Diff(read.Entries, same.Entries, cmpopts.IgnoreFields(file.Entry{}, "Aurora")); diff != "" {
 		t.Errorf("the YAML means something else (-file +YAML):\n%s", diff)
 	}
 	text := f.YAML()
@@ -78,10 +80,18 @@ func describeFile(t *testing.T, name string) string {
 	return text
 }
 
+func (p Python) readFile(path string, bindings map[string]string) (*file.File, error) {
+	source, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return p.Parse(path, source, bindings)
+}
+
 // load reads a file in Python, or what Aurora's client has printed.
 func load(name string) (*file.File, error) {
 	if !strings.HasSuffix(name, ".json") {
-		return Python{}.Read(name, nil)
+		return Python{}.readFile(name, nil)
 	}
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -113,7 +123,7 @@ func TestLimits(t *testing.T) {
 			if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := (Python{Limits: c.limits}).Read(path, nil); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := (Python{Limits: c.limits}).readFile(path, nil); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("the error is %v, not %s", err, c.want)
 			}
 		})
@@ -128,7 +138,7 @@ func TestPrint(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	f, err := Python{Out: &out}.Read(path, nil)
+	f, err := Python{Out: &out}.readFile(path, nil)
 	if err != nil || out.String() != "here\n" || !strings.Contains(f.YAML(), "name: x") {
 		t.Errorf("%v; printed %q", err, out.String())
 	}
@@ -144,7 +154,7 @@ export(Task(processes = [p]).bind(a = 1, b = {'c': 2}, sizes = Map(String, Integ
 		t.Fatal(err)
 	}
 	bindings := map[string]string{"b.c": "x=y", "name": "far", "own": "far", "stage": "prod"}
-	f, err := Python{}.Read(path, bindings)
+	f, err := Python{}.readFile(path, bindings)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +169,7 @@ export(Task(processes = [p]).bind(a = 1, b = {'c': 2}, sizes = Map(String, Integ
 
 func TestNoPython(t *testing.T) {
 	for program, want := range map[string]string{"no-such-python": "no-such-python was not found", "false": "Python 3.8 or newer"} {
-		if _, err := (Python{Program: program}).Read("x.aurora", nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := (Python{Program: program}).Parse("x.aurora", nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Error(err)
 		}
 	}
@@ -186,7 +196,7 @@ func BenchmarkRead(b *testing.B) {
 			b.Fatal(err)
 		}
 		start += time.Since(began)
-		if _, err := (Python{}).Read("testdata/hello.aurora", nil); err != nil {
+		if _, err := (Python{}).readFile("testdata/hello.aurora", nil); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -210,7 +220,7 @@ export(SimpleTask('x', ' '.join([parser.get('s', 'word'), imp.load_source('share
 		}
 	}
 	var out bytes.Buffer
-	f, err := Python{Program: os.Getenv("DEWAR_PYTHON"), Out: &out}.Read("x.thermos", nil)
+	f, err := Python{Program: os.Getenv("DEWAR_PYTHON"), Out: &out}.readFile("x.thermos", nil)
 	if err != nil || out.Len() > 0 || !strings.Contains(f.YAML(), `parsed loaded \`) {
 		t.Errorf("%v; printed %q", err, out.String())
 	}

@@ -2,6 +2,8 @@
 # but without defaults. Files were written for Python 2, and keep its meaning where Python 3
 # can parse them.
 #
+# The configuration's text is on standard input.
+#
 # The result is in the descriptor that the first argument names. Its first line has the
 # places of all further lines, each a file, a line and a column, and the bindings that were
 # used; or an error.
@@ -50,6 +52,9 @@ class Reader:
                 source = file.read()
         except OSError as error:
             raise Mistake('cannot read %s: %s' % (path, error.strerror))
+        self.run_source(path, source, names)
+
+    def run_source(self, path, source, names=None):
         self.sources.add(path)
         tree = ast.parse(source, path)
         tree = ast.fix_missing_locations(Python2(path, tree).visit(tree))
@@ -196,7 +201,7 @@ def read(path, seconds, memory, given):
     limit(resource.RLIMIT_AS, memory)
     reader, writer = Reader(), Writer()
     try:
-        reader.run(path)
+        reader.run_source(path, sys.stdin.buffer.read())
         sys.stdout.flush()
         name, values = reader.document()
         writer.map([])

@@ -3,7 +3,6 @@
 package describe
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -35,14 +34,12 @@ func describeCommand(c *cobra.Command) manual.Command {
 	}
 	settings := !c.HasParent() && c.Flag("config") != nil
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		alias := flags.AliasOf(f)
-		if f.Hidden && alias == "" || f.Name == "help" {
+		if f.Hidden || f.Name == "help" {
 			return
 		}
 		value, text := pflag.UnquoteUsage(f)
-		target := c.Flag(cmp.Or(alias, f.Name))
-		o := manual.Option{Name: f.Name, Shorthand: target.Shorthand, Value: value, Text: text, Setting: settings && flags.IsSetting(f), AliasOf: alias}
-		if list, repeated := target.Value.(pflag.SliceValue); repeated {
+		o := manual.Option{Name: f.Name, Shorthand: f.Shorthand, Value: value, Text: text, Setting: settings && flags.IsSetting(f)}
+		if list, repeated := f.Value.(pflag.SliceValue); repeated {
 			o.Repeated, o.Default = true, list.GetSlice()
 		} else if f.DefValue != "" {
 			o.Default = []string{f.DefValue}

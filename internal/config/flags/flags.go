@@ -36,7 +36,7 @@ func IsSetting(o *pflag.Flag) bool {
 
 func settingOptions(f *pflag.FlagSet) (options []config.Option) {
 	f.VisitAll(func(o *pflag.Flag) {
-		if !IsSetting(o) || AliasOf(o) != "" {
+		if !IsSetting(o) {
 			return
 		}
 		_, repeated := o.Value.(pflag.SliceValue)

@@ -17,13 +17,12 @@ type Command struct {
 
 // Option is a flag.
 type Option struct {
-	Name      string   `json:"name"`               // without --
-	Shorthand string   `json:"letter,omitempty"`   // short form, without -
-	Value     string   `json:"value,omitempty"`    // placeholder for the value; empty if the flag has none
-	Default   []string `json:"usual,omitempty"`    // default values, if any
-	Repeated  bool     `json:"many,omitempty"`     // accepts several values
-	Text      string   `json:"text"`               // description
-	Section   string   `json:"chapter,omitempty"`  // heading under which the flag is listed
-	Setting   bool     `json:"setting,omitempty"`  // can also be set in the environment or a settings file
-	AliasOf   string   `json:"alias_of,omitempty"` // the option for which this is an older name
+	Name      string   `json:"name"`              // without --
+	Shorthand string   `json:"letter,omitempty"`  // short form, without -
+	Value     string   `json:"value,omitempty"`   // placeholder for the value; empty if the flag has none
+	Default   []string `json:"usual,omitempty"`   // default values, if any
+	Repeated  bool     `json:"many,omitempty"`    // accepts several values
+	Text      string   `json:"text"`              // description
+	Section   string   `json:"chapter,omitempty"` // heading under which the flag is listed
+	Setting   bool     `json:"setting,omitempty"` // can also be set in the environment or a settings file
 }

@@ -18,11 +18,20 @@ function listen() {
 	stream.onerror = () => {
 		for (const tab of pages.keys()) tab.postMessage(null);
 		// The browser gives up after an answer such as 503, of a proxy or of a scheduler that starts.
-		if (stream?.readyState === EventSource.CLOSED) retry = setTimeout(listen, 2000);
+		if (stream?.readyState !== EventSource.CLOSED) return;
+		retry = setTimeout(listen, 2000);
+		void checkToken();
 	};
 	stream.onmessage = event => {
 		for (const [tab, page] of pages) if (page === event.data) tab.postMessage(page);
 	};
+}
+
+/** Tells the tabs if their token has become invalid. A stream does not reveal the status of its answer. */
+async function checkToken() {
+	const answer = await fetch("/events").catch(() => undefined); // without pages, it does not stream
+	if (answer?.status !== 401) return;
+	for (const tab of pages.keys()) tab.postMessage(answer.status);
 }
 
 /**

@@ -14,6 +14,7 @@ if (document.querySelector("[data-live]")) { // otherwise the page stays as it w
 	worker = window.SharedWorker ? new SharedWorker(script).port : new Worker(script);
 	worker.onmessage = event => {
 		if (event.data === null) warn(away);
+		else if (event.data === 401) promptToSignIn(page());
 		else if (event.data === page()) void refresh();
 	};
 	document.addEventListener("visibilitychange", watch);
@@ -35,6 +36,19 @@ const away = "The server does not answer.";
  */
 function warn(reason) {
 	say("stale", "alert", reason && `${reason} This page has not been updated since ${new Date().toLocaleTimeString()}.`);
+}
+
+/**
+ * Says that the user's token is no longer valid.
+ * @param {string} href where the server asks for another one
+ */
+function promptToSignIn(href) {
+	if (document.querySelector(".stale.sign-in")) return;
+	warn("");
+	say("stale", "alert", "Your token is no longer valid, so this page is not updated. ");
+	const note = document.querySelector(".stale");
+	note?.classList.add("sign-in");
+	note?.append(Object.assign(document.createElement("a"), {href, textContent: "Sign in"}));
 }
 
 /**
@@ -62,6 +76,11 @@ async function refresh() {
 		const address = page();
 		const answer = await fetch(new URL(address, location.origin));
 		const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
+		const signIn = fresh.getElementById("sign-in")?.getAttribute("href");
+		if (answer.status === 401 || signIn && !document.getElementById("sign-in")) { // a guest would get fewer buttons
+			promptToSignIn(signIn ?? address);
+			return;
+		}
 		if (answer.ok && address === page()) {
 			replace(fresh, address !== shown);
 			shown = address;
@@ -79,7 +98,7 @@ async function refresh() {
 }
 
 /** What can have the focus in a part of a page. */
-const places = "a[href], [tabindex]";
+const places = "a[href], summary, [tabindex]";
 
 /** How many pixels from the end of a log count as its end. */
 const near = 40;
@@ -98,6 +117,9 @@ function replace(fresh, asked) {
 	document.title = fresh.title;
 	const next = fresh.querySelector("[data-live] [rel=next]")?.getAttribute("href"); // a log goes on elsewhere
 	if (next && atEnd && !document.querySelector("[rel=next]") && fresh.querySelector(".follow")) location.assign(next);
+	for (const details of document.querySelectorAll("details[id]")) {
+		fresh.getElementById(details.id)?.toggleAttribute("open", details.hasAttribute("open"));
+	}
 	const selection = getSelection();
 	let waits = false, paused = false;
 	for (const part of document.querySelectorAll("[data-live]")) {

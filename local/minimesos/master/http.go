@@ -2,6 +2,7 @@ package master
 
 import (
 	"crypto/subtle"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
@@ -17,6 +18,11 @@ func (m *Master) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/api/v1/scheduler", m.serve("mesos-master-scheduler", m.serveScheduler))
 	mux.HandleFunc("/api/v1", m.serve("mesos-master-readwrite", m.serveOperator))
+	for _, path := range []string{machine.SlavesEndpoint, machine.RolesEndpoint} {
+		handler := m.serve("mesos-master-readonly", func(w http.ResponseWriter, _ *http.Request) error { return m.serveEndpoint(w, path) })
+		mux.HandleFunc("GET "+path, handler)
+		mux.HandleFunc("GET /master"+path, handler)
+	}
 	return mux
 }
 
@@ -81,6 +87,15 @@ func (m *Master) serveOperator(w http.ResponseWriter, r *http.Request) error {
 		w.WriteHeader(reply.Status)
 	}
 	return err
+}
+
+func (m *Master) serveEndpoint(w http.ResponseWriter, path string) error {
+	reply, err := m.submit(request{input: machine.EndpointRequest{Path: path}})
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(reply.JSON)
 }
 
 // subscribe serves a new stream until it is closed.

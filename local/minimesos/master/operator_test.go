@@ -104,3 +104,21 @@ func TestOperatorSubscription(t *testing.T) {
 		}
 	}
 }
+
+// The read-only endpoints require the master's credentials.
+func TestEndpointsAuthenticate(t *testing.T) {
+	m := start(t, master.Config{Principal: "dewar", Secret: "right"})
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	for _, path := range []string{"/slaves", "/roles", "/master/slaves", "/master/roles"} {
+		for user, want := range map[string]int{"": http.StatusUnauthorized, "dewar:wrong@": http.StatusUnauthorized, "dewar:right@": http.StatusOK} {
+			resp, err := client.Get("http://" + user + m.Addr() + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp.Body.Close()
+			if resp.StatusCode != want {
+				t.Errorf("GET %s as %q: %s, want %d", path, user, resp.Status, want)
+			}
+		}
+	}
+}

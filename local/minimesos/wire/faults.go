@@ -47,10 +47,13 @@ func injectFault(rules *faults.Rules, h http.Handler, w http.ResponseWriter, r *
 	h.ServeHTTP(w, rewind())
 }
 
-// callType returns the type of the call in r, or "" if there is none.
+// callType returns the type of the call in r, or "" if there is none. The type of a GET
+// request is its path, such as "/slaves".
 func callType(r *http.Request) string {
 	var call encoding.Unmarshaler
 	switch {
+	case r.Method == http.MethodGet:
+		return r.URL.Path
 	case strings.HasSuffix(r.URL.Path, "/scheduler"):
 		call = &scheduler.Call{}
 	case strings.HasSuffix(r.URL.Path, "/executor"):

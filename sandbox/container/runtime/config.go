@@ -30,7 +30,7 @@ func (s *stage) config(shared *sharedNamespaces) (*configs.Config, error) {
 		MaskPaths:       append(append([]string(nil), maskedPaths...), iso.Hidden...),
 		ReadonlyPaths:   append([]string(nil), readOnlyPaths...),
 		RootPropagation: unix.MS_SLAVE | unix.MS_REC,
-		NoNewKeyring:    true,
+		NoNewKeyring:    true, // libcontainer would join one by ContainerID; see protocol.Spec.NewKeyring
 		// libcontainer leaves cgroups alone only if they are read-only and it runs in rootless
 		// mode.
 		RootlessCgroups: true,

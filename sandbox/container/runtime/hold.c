@@ -2,7 +2,9 @@
 // pid that the shim knows, sets the command's limits, passes signals on, and ends as
 // the command has ended.
 //
-//	@hold SOCKET PID init|exec|enter DIR NAME [RESOURCE:SOFT:HARD:asked|default]…
+//	@hold SOCKET PID init|exec|enter DIR NAME SIGNAL [RESOURCE:SOFT:HARD:asked|default]…
+//
+// SIGNAL is Setup.LeftoverSignal.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +26,7 @@
 
 enum { EXIT_SYSTEM = 111 };
 
-static int sock, inner_is_init, entered;
+static int sock, inner_is_init, entered, leftover_signal;
 static pid_t inner;
 static const char *dir;
 
@@ -146,7 +148,7 @@ static struct rest rest_now(void) {
 	char path[PATH_MAX], status[8192] = "";
 	long long now = dewar_now_ms(), until = 0;
 	unsigned long long heard = 0;
-	struct rest r = {0, ULLONG_MAX};
+	struct rest r = {SIGTERM, 0, ULLONG_MAX};
 	snprintf(path, sizeof path, "%s/status", dir);
 	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	ssize_t n = fd < 0 ? 0 : read(fd, status, sizeof status - 1);
@@ -162,6 +164,8 @@ static struct rest rest_now(void) {
 		r.before = ULLONG_MAX;
 	else if (heard) // every process has had the signal, or is younger than it
 		r.before = 0;
+	else if (leftover_signal)
+		r.signal = leftover_signal;
 	if (r.until < now + GRACE_MS)
 		r.until = now + GRACE_MS;
 	if (r.until > now + INT_MAX / 2) // the time is an argument of poll(2)
@@ -232,7 +236,7 @@ static int reaped(int *reported, int signals) {
 // lets that end only when everything inside has died, which may never happen.
 static long long send_rest(void) {
 	struct rest rest = rest_now();
-	struct word w = {WORD_REST, 0, (unsigned long long)rest.until, rest.before};
+	struct word w = {WORD_REST, rest.signal, (unsigned long long)rest.until, rest.before};
 	send(sock, &w, sizeof w, MSG_NOSIGNAL); // this fails if the init was killed
 	return rest.until + GRACE_MS;
 }
@@ -254,13 +258,14 @@ static void hear(int *reported, const char *name, struct pollfd *p) {
 }
 
 void dewar_hold(int argc, char **argv) {
-	if (argc < 7)
+	if (argc < 8)
 		_exit(EXIT_SYSTEM);
 	sock = atoi(argv[2]);
 	inner = atoi(argv[3]);
 	inner_is_init = strcmp(argv[4], "init") == 0;
 	entered = strcmp(argv[4], "enter") == 0;
 	dir = argv[5];
+	leftover_signal = atoi(argv[7]);
 	if (!entered) {
 		dup2(0, 1); // the logs belong to the command
 		dup2(0, 2);
@@ -274,7 +279,7 @@ void dewar_hold(int argc, char **argv) {
 	int signals = signalfd(-1, &all, SFD_CLOEXEC);
 	if (signals < 0)
 		unstarted("watch for signals: %s", strerror(errno));
-	begin(argc - 7, argv + 7);
+	begin(argc - 8, argv + 8);
 
 	long long patience = -1;
 	int reported = -1, status;

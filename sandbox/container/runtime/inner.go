@@ -181,7 +181,7 @@ func (p *innerProcess) withInitErrors(err error) error {
 
 // execHold replaces this process by @hold. The execve closes all descriptors except the
 // socket and the locks.
-func (p *innerProcess) execHold(mode, dir, name string, limits []string) error {
+func (p *innerProcess) execHold(mode, dir, name string, setup container.Setup) error {
 	if _, err := unix.FcntlInt(uintptr(p.socket), unix.F_SETFD, 0); err != nil {
 		return fmt.Errorf("preserve the init socket: %w", err)
 	}
@@ -190,7 +190,8 @@ func (p *innerProcess) execHold(mode, dir, name string, limits []string) error {
 			return fmt.Errorf("preserve the lock on %s: %w", lock.Name(), err)
 		}
 	}
-	argv := append([]string{"dewar-container", "@hold", strconv.Itoa(p.socket), strconv.Itoa(p.pid), mode, dir, name}, limits...)
+	argv := []string{"dewar-container", "@hold", strconv.Itoa(p.socket), strconv.Itoa(p.pid), mode, dir, name, strconv.Itoa(setup.LeftoverSignal)}
+	argv = append(argv, rlimitArgs(setup)...)
 	err := syscall.Exec("/proc/self/exe", argv, holdEnv())
 	return fmt.Errorf("execute the run's main process: %w", err)
 }

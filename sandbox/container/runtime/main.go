@@ -6,7 +6,7 @@
 // cgo, and only tasks with isolation need it.
 //
 //	dewar-container run RUNDIR              executed by the shim instead of the run's command
-//	dewar-container enter [--beside] RUNDIR [NAME=VALUE… --] CMD…
+//	dewar-container enter [--beside] RUNDIR [NAME[=VALUE]… --] CMD…
 //	                                        run another command inside a live run
 //	dewar-container --version
 //
@@ -29,8 +29,8 @@
 // @hold exits as the command did: with the same status, or by
 // raising the same fatal signal. Processes that the command leaves behind get SIGTERM, and
 // SIGKILL one second later. If the run was asked to stop, only processes that existed then and
-// were not signaled get SIGTERM, and SIGKILL follows at the time that the shim wrote to
-// RUNDIR/status (stop_until, stop_tick, stop_heard), or after one second if an older shim wrote
+// were not signaled get SIGTERM or Setup.LeftoverSignal, and SIGKILL follows at the time that the
+// shim wrote to RUNDIR/status (stop_until, stop_tick, stop_heard), or after one second if an older shim wrote
 // none. If @hold or @init dies, SIGKILL is immediate, through the parent-death signal or the end
 // of the pid namespace.
 //
@@ -42,7 +42,7 @@
 // terminal of CMD. The exit status or signal is that of CMD; 100 means misuse and 111 a failure
 // before CMD ran, with a message on stderr. CMD is killed when the pid namespace ends or
 // dewar-container exits. DEWAR_PID is the pid of the run's main process in its namespace. Each
-// NAME=VALUE overrides a variable of the run.
+// NAME overrides a variable of the run; without a VALUE, see container.ValuePrefix.
 //
 // With --beside, CMD stays in the caller's cgroups, which are those of a check or hook. On cgroup
 // v2, that also requires container.KeepCgroupEnv.

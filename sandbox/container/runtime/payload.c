@@ -62,7 +62,7 @@ static void drain(int signals) {
 		if (!dewar_hear(INSIDE_SOCKET, &w))
 			_exit(127);
 	while (w.kind != WORD_REST);
-	struct rest rest = {(long long)w.soft, w.hard};
+	struct rest rest = {w.value, (long long)w.soft, w.hard};
 	if (rest.before != ULLONG_MAX) {
 		dewar_ask(&rest, 0);
 	} else {

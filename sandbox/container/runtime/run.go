@@ -105,7 +105,7 @@ func startRun(dir string, setup container.Setup) error {
 	if err := inner.connectNetwork(setup); err != nil {
 		return err
 	}
-	return inner.execHold(mode, dir, setup.Args[0], rlimitArgs(setup))
+	return inner.execHold(mode, dir, setup.Args[0], setup)
 }
 
 // rlimitResources maps names to the resource numbers of setrlimit(2).

@@ -31,6 +31,7 @@ type artifactDownload struct {
 	progress *progress
 	furthest int64 // the longest prefix that an attempt has reached
 	unframed bool  // only the end of the connection marked the end of the last response
+	served   bool  // the server has responded with the file, or a part of it
 }
 
 // checksumError means that a download does not have the expected digest.
@@ -115,6 +116,7 @@ func (d *artifactDownload) fetchFrom(ctx context.Context, e *endpoint, offset in
 
 // copyBody replaces the file's content from offset on with the body of a response.
 func (d *artifactDownload) copyBody(response *http.Response, offset int64) error {
+	d.served = true
 	body := io.Reader(response.Body)
 	if d.limit > 0 {
 		if response.ContentLength > d.limit-offset {

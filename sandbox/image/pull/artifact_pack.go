@@ -5,8 +5,11 @@ package pull
 import (
 	"archive/tar"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -25,7 +28,11 @@ const sourceOpenFlags = os.O_RDONLY | syscall.O_NONBLOCK
 type packer struct {
 	limit    int64         // maximum of size; 0: no limit
 	excluded []fs.FileInfo // Dewar's own directories
+	quiet    bool          // print no notes or warnings
 	progress *progress
+
+	// contents receives the headers and files of a directory, without times. It is nil for a single file.
+	contents hash.Hash
 
 	files           int   // regular files so far
 	size            int64 // their total size in bytes
@@ -54,11 +61,42 @@ func (p *packer) pack(ctx context.Context, w io.Writer, path string) error {
 		return err
 	}
 	defer root.Close()
+	p.contents = sha256.New()
 	archive := tar.NewWriter(w)
 	if err := p.addChildren(ctx, archive, root, "."); err != nil {
 		return err
 	}
 	return archive.Close()
+}
+
+// directoryDigest returns the digest of p.contents, or "" if the source is a file.
+func (p *packer) directoryDigest() string {
+	if p.contents == nil {
+		return ""
+	}
+	return hex.EncodeToString(p.contents.Sum(nil))
+}
+
+// writeHeader begins an entry of the archive. Launched tasks store the digest of p.contents, so a change
+// of this format would deploy them again.
+func (p *packer) writeHeader(w *tar.Writer, h *tar.Header) error {
+	fmt.Fprintf(p.contents, "%c %o %d %s\x00%s\x00", h.Typeflag, h.Mode, h.Size, h.Name, h.Linkname)
+	return w.WriteHeader(h)
+}
+
+func (p *packer) logf(format string, args ...any) {
+	if !p.quiet {
+		p.progress.logf(format, args...)
+	}
+}
+
+// exclude leaves directories out of the copy.
+func (p *packer) exclude(dirs []string) {
+	for _, dir := range dirs {
+		if info, err := os.Stat(dir); err == nil { // otherwise it cannot be in the copy
+			p.excluded = append(p.excluded, info)
+		}
+	}
 }
 
 func (p *packer) isExcluded(dir fs.FileInfo) bool {
@@ -101,9 +139,9 @@ func (p *packer) addEntry(ctx context.Context, w *tar.Writer, root *os.Root, nam
 	case info.Mode().Type() == fs.ModeSymlink:
 		return p.addSymlink(w, root, name)
 	case p.isExcluded(info):
-		p.progress.logf("skipping %s, which contains Dewar's own data", name)
+		p.logf("skipping %s, which contains Dewar's own data", name)
 	case info.IsDir():
-		if err := w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: name, Mode: int64(info.Mode().Perm())}); err != nil {
+		if err := p.writeHeader(w, &tar.Header{Typeflag: tar.TypeDir, Name: name, Mode: int64(info.Mode().Perm())}); err != nil {
 			return err
 		}
 		return p.addChildren(ctx, w, root, name)
@@ -113,14 +151,14 @@ func (p *packer) addEntry(ctx context.Context, w *tar.Writer, root *os.Root, nam
 
 func (p *packer) addFile(ctx context.Context, w *tar.Writer, root *os.Root, name string, info fs.FileInfo) error {
 	if filepath.Base(name) == "pyvenv.cfg" {
-		p.progress.logf("warning: %s belongs to a virtualenv, whose scripts keep using the original directory; create the virtualenv in a step of the task", name)
+		p.logf("warning: %s belongs to a virtualenv, whose scripts keep using the original directory; create the virtualenv in a step of the task", name)
 	}
 	f, err := root.OpenFile(name, sourceOpenFlags, 0)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	err = w.WriteHeader(&tar.Header{
+	err = p.writeHeader(w, &tar.Header{
 		Typeflag: tar.TypeReg,
 		Name:     name,
 		Mode:     int64(info.Mode().Perm()),
@@ -130,7 +168,7 @@ func (p *packer) addFile(ctx context.Context, w *tar.Writer, root *os.Root, name
 	if err != nil {
 		return err
 	}
-	return p.copyContent(ctx, w, f, info)
+	return p.copyContent(ctx, io.MultiWriter(w, p.contents), f, info)
 }
 
 // addSymlink adds a symlink unchanged. It warns about the first one that does not survive copying:
@@ -144,9 +182,9 @@ func (p *packer) addSymlink(w *tar.Writer, root *os.Root, name string) error {
 	leavesSource := !filepath.IsAbs(target) && !filepath.IsLocal(filepath.Join(filepath.Dir(name), target))
 	if (usesOriginal || leavesSource) && !p.warnedAboutLink {
 		p.warnedAboutLink = true
-		p.progress.logf("warning: %s is a symbolic link to %s, which is outside the task's copy", name, target)
+		p.logf("warning: %s is a symbolic link to %s, which is outside the task's copy", name, target)
 	}
-	return w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: target})
+	return p.writeHeader(w, &tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: target})
 }
 
 // copyContent copies a regular file to w. It fails if the file no longer matches info, because

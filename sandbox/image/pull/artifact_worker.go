@@ -3,7 +3,6 @@
 package pull
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"io/fs"
 	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 
@@ -211,31 +211,69 @@ func (w *worker) download(ctx context.Context, a task.Artifact, e *endpoint, p *
 	d := &artifactDownload{url: a.URL, digest: strings.ToLower(a.SHA256), limit: w.tree.Limit, progress: p}
 	var err error
 	if cached {
-		d.file, err = image.LockArtifact(w.cacheDir, d.digest)
+		d.file, err = image.LockArtifact(w.cacheDir, image.ArtifactEntry(a))
 	} else {
 		d.file, err = w.createUnnamed()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("create a file for the download: %w", err)
 	}
+	var fallback *os.File
 	if _, isLocal := sourceurl.Path(a.URL); isLocal {
 		p.finishDownload()
 		if d.verify() != nil {
 			err = errors.New("its copy is no longer in the cache; deploy the task again")
 		}
 	} else if d.digest == "" || d.verify() != nil {
-		e.fileServer = true
-		err = (&failover{endpoints: []*endpoint{e}, logf: p.logf}).do(ctx, func(e *endpoint) error { return d.attempt(ctx, e) })
+		fallback, err = w.request(ctx, d, e)
 	}
-	if err == nil { // a verified file is never changed, so others can read it at the same time
+	if err == nil && fallback == nil { // a verified file is never changed, so others can read it at the same time
 		return d.file, filelock.Unlock(d.file)
 	}
 	// Running tasks need the space more than the next download needs a prefix.
 	if cached && (!isTransient(err) || isDiskFull(err) || d.size() == 0) {
-		err = cmp.Or(err, os.Remove(d.file.Name()))
+		_ = os.Remove(d.file.Name()) // otherwise it expires
 	}
 	d.file.Close()
-	return nil, err
+	return fallback, err
+}
+
+// request completes a download, with retries. If the server does not deliver anything, it returns the file
+// that a release up to 0.15 has cached, if there is one. The URL of such a file is unknown. A stored job may have
+// a URL that has expired since, so only a server that has other content rules the file out.
+func (w *worker) request(ctx context.Context, d *artifactDownload, e *endpoint) (fallback *os.File, err error) {
+	e.fileServer = true
+	err = (&failover{endpoints: []*endpoint{e}, logf: d.progress.logf}).do(ctx, func(e *endpoint) error {
+		err := d.attempt(ctx, e)
+		if err == nil || d.served {
+			return err
+		}
+		if fallback = w.openByDigest(d.digest); fallback == nil {
+			return err
+		}
+		d.progress.logf("%v; using the file with this sha256 that an earlier release of Dewar has cached", err)
+		return nil
+	})
+	return fallback, err
+}
+
+// openByDigest returns the cache entry that is named after a digest alone, or nil unless it has that digest.
+func (w *worker) openByDigest(digest string) *os.File {
+	if digest == "" || w.cacheDir == "" {
+		return nil
+	}
+	if _, err := os.Lstat(filepath.Join(w.cacheDir, digest)); err != nil {
+		return nil
+	}
+	f, err := image.LockArtifact(w.cacheDir, digest)
+	if err != nil {
+		return nil
+	}
+	if got, err := fileDigest(f); err != nil || got != digest || filelock.Unlock(f) != nil {
+		f.Close()
+		return nil
+	}
+	return f
 }
 
 // createUnnamed creates a file in the staging directory that disappears when it is closed.

@@ -119,7 +119,7 @@ func (h *artifactHost) checkRequests(ranges ...string) {
 }
 
 func (h *artifactHost) cached(role string) string {
-	return fmt.Sprintf("%s/artifacts/%s@%d/%s", h.store, role, os.Geteuid(), artifactDigest)
+	return fmt.Sprintf("%s/artifacts/%s@%d/%s", h.store, role, os.Geteuid(), image.ArtifactEntry(h.verified(role).Task.Artifacts[0]))
 }
 
 func TestArtifactCache(t *testing.T) {
@@ -150,6 +150,63 @@ func TestArtifactCache(t *testing.T) {
 		h.install(h.launch("www", task.Artifact{URL: h.server.URL + "/a.jar"}))
 	}
 	h.checkRequests("", "", "bytes=7-", "", "", "")
+}
+
+// serveReleases has artifactData only at /a.jar without a query. A signature has always expired.
+func serveReleases(n int, w http.ResponseWriter, r *http.Request) {
+	switch {
+	case r.URL.Query().Has("signature"):
+		w.WriteHeader(http.StatusForbidden)
+	case r.URL.RequestURI() == "/a.jar":
+		serveArtifact(n, w, r)
+	default:
+		fmt.Fprint(w, "the next release")
+	}
+}
+
+// at returns a launch whose artifact has artifactDigest and is at a path of the server.
+func (h *artifactHost) at(path string) task.Launch {
+	return h.launch("www", task.Artifact{URL: h.server.URL + path, SHA256: artifactDigest, Dest: "a.jar"})
+}
+
+func (h *artifactHost) checkFailure(path, want string) {
+	h.Helper()
+	if out := h.fail(h.at(path)); !strings.Contains(out, want) {
+		h.Errorf("%s: got %q, want %q", path, out, want)
+	}
+}
+
+func TestNewURLWithPreviousDigest(t *testing.T) {
+	h := newArtifactHost(t, serveReleases)
+	h.install(h.at("/a.jar"))
+	h.checkFailure("/b.jar", "checksum mismatch")
+	h.checkFailure("/a.jar?v=2", "checksum mismatch")
+	h.checkFailure("/a.jar?signature=1", "403")
+	h.server.Close()
+	h.install(h.at("/a.jar"))
+}
+
+// Up to 0.15, a download was cached under its digest alone.
+func TestArtifactCachedByEarlierRelease(t *testing.T) {
+	h := newArtifactHost(t, serveReleases)
+	cache := must(h.store.OpenArtifactCache("www", os.Geteuid(), os.Getegid()))
+	defer cache.Close()
+	entry := filepath.Join(cache.Name(), artifactDigest)
+	if err := os.WriteFile(entry, artifactData[:4000], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h.checkFailure("/a.jar?signature=1", "403")
+	if err := os.WriteFile(entry, artifactData, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	h.checkFailure("/b.jar", "checksum mismatch")
+	h.install(h.at("/a.jar?signature=1"))
+	h.install(h.at("/a.jar?signature=2"))
+	h.server.Close()
+	h.install(h.at("/a.jar"))
+	if got := h.store.Artifacts(); len(got) != 1 || got[0].Entry() != artifactDigest {
+		t.Errorf("the cache has %+v, want only the earlier entry", got)
+	}
 }
 
 func TestArtifactCollection(t *testing.T) {
@@ -208,7 +265,7 @@ func TestArtifactResumesAfterKill(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
 	wait.Until(t, "the prefix", func() bool {
-		info, err := os.Stat(fmt.Sprintf("%s/artifacts/www@%d/%s", h.store, uid, artifactDigest))
+		info, err := os.Stat(fmt.Sprintf("%s/artifacts/www@%d/%s", h.store, uid, image.ArtifactEntry(l.Task.Artifacts[0])))
 		return err == nil && info.Size() == 4000
 	})
 	_, _ = cmd.Process.Kill(), cmd.Wait()

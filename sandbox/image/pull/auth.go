@@ -180,26 +180,35 @@ func checkRedirect(r *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// challenge is a WWW-Authenticate header. The scheme and the parameter names are in lower case.
+// challenge is one challenge of a WWW-Authenticate header. The scheme and the parameter names are in lower case.
 type challenge struct {
 	scheme string // "basic", "bearer", or empty if the server offers neither
 	params map[string]string
 }
 
-var challengeParam = regexp.MustCompile(`([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*))`)
+// challengeItem matches a scheme, or a parameter with its quoted or bare value.
+var challengeItem = regexp.MustCompile(`([\w-]+)(\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,]*)))?`)
 
+// parseChallenge returns the first Bearer challenge, or else a Basic one, which is of no use without a login.
+// A header may list several challenges (RFC 9110, section 11.6.1).
 func parseChallenge(h http.Header) challenge {
+	var chosen challenge
 	for _, value := range h.Values("WWW-Authenticate") {
-		scheme, rest, _ := strings.Cut(value, " ")
-		c := challenge{scheme: strings.ToLower(scheme), params: map[string]string{}}
-		if c.scheme != "basic" && c.scheme != "bearer" {
-			continue
+		var params map[string]string // of the current challenge; nil unless that is chosen
+		for _, m := range challengeItem.FindAllStringSubmatch(value, -1) {
+			name := strings.ToLower(m[1])
+			isParam := m[2] != ""
+			switch {
+			case isParam && params != nil:
+				params[name] = cmp.Or(params[name], strings.ReplaceAll(m[3], `\`, ""), m[4])
+			case isParam, name != "basic" && name != "bearer":
+			case chosen.scheme == "bearer":
+				params = nil
+			default:
+				params = map[string]string{}
+				chosen = challenge{scheme: name, params: params}
+			}
 		}
-		for _, m := range challengeParam.FindAllStringSubmatch(rest, -1) {
-			key := strings.ToLower(m[1])
-			c.params[key] = cmp.Or(c.params[key], strings.ReplaceAll(m[2], `\`, ""), m[3])
-		}
-		return c
 	}
-	return challenge{}
+	return chosen
 }

@@ -17,9 +17,14 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
+func isLayout(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "oci-layout"))
+	return err == nil
+}
+
 // openDirectory opens an OCI layout, or else a root file system.
 func openDirectory(dir string) (v1.Image, error) {
-	if _, err := os.Stat(filepath.Join(dir, "oci-layout")); err == nil {
+	if isLayout(dir) {
 		return newLayout(func(name string) (io.ReadCloser, error) { return os.Open(filepath.Join(dir, name)) }).image()
 	}
 	if entries, err := os.ReadDir(dir); err == nil && len(entries) == 0 {

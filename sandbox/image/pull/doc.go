@@ -7,6 +7,7 @@
 //	dewar-image use NAME      pulls the image if it is missing and prints task.Image as JSON;
 //	                          after a transient failure it prints {"transient":true}
 //	dewar-image digest NAME   prints the registry's digest for NAME; does not use the store
+//	dewar-image volumes NAME  prints the VOLUMEs that the image declares, as JSON; does not use the store
 //	dewar-image artifacts DIR puts the artifacts of the task.Launch on stdin into the sandbox in
 //	                          DIR; reports transient failures like use
 //	dewar-image fetch MODE    the worker that artifacts starts; MODE is cached or uncached

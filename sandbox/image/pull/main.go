@@ -36,7 +36,7 @@ func Main(version string) int {
 	case len(args) == 1 && args[0] == "--version":
 		fmt.Println("dewar-image", version)
 		return 0
-	case len(args) != 2 || !slices.Contains([]string{"pull", "use", "digest", "artifacts", "fetch", "copy"}, args[0]):
+	case len(args) != 2 || !slices.Contains([]string{"pull", "use", "digest", "volumes", "artifacts", "fetch", "copy"}, args[0]):
 		fmt.Fprintln(os.Stderr, "dewar-image is an internal command; use \"dewar image pull NAME\"")
 		return exitUsage
 	}
@@ -61,7 +61,7 @@ func reportError(verb string, err error) {
 	if errors.Is(err, errReported) {
 		return
 	}
-	if verb != "pull" && verb != "digest" && isTransient(err) {
+	if verb != "pull" && verb != "digest" && verb != "volumes" && isTransient(err) {
 		fmt.Println(`{"transient":true}`)
 	}
 	logf("%v", err)
@@ -104,6 +104,12 @@ func run(ctx context.Context, verb, name string) error {
 		}
 		_, err = fmt.Println(digest) // of the index, if there is one, because agents may differ in CPU architecture
 		return err
+	case "volumes":
+		volumes, err := readVolumes(ctx, name)
+		if err != nil {
+			return fmt.Errorf("look up image %s: %w", name, err)
+		}
+		return json.NewEncoder(os.Stdout).Encode(volumes)
 	}
 	store := image.DefaultStore()
 	fetch := func() (image.Image, error) {

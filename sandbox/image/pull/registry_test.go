@@ -79,6 +79,34 @@ func TestPullRetriesEveryRequest(t *testing.T) {
 	})))
 }
 
+func TestBearerAmongOtherChallenges(t *testing.T) {
+	for _, headers := range [][]string{
+		{`Negotiate, Bearer realm="%s",service=test`},
+		{`Negotiate YIIB/w+x==, NTLM, bearer service="test", realm="%s"`},
+		{`Basic realm="no Bearer, here", service=other, Bearer realm="%s",service=test`},
+		{`Bearer realm="%s",service=test, Basic realm="here"`},
+		{`Basic realm="here"`, `Digest realm="there", qop="auth,auth-int", Bearer realm="%s",service=test`},
+	} {
+		name := newRegistry(t, exampleImage(), intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			switch {
+			case r.Header.Get("Authorization") == "Bearer anonymous":
+				return false
+			case r.URL.Path == "/token" && r.FormValue("service") == "test":
+				fmt.Fprint(w, `{"token": "anonymous"}`)
+			default:
+				for _, header := range headers {
+					w.Header().Add("WWW-Authenticate", strings.ReplaceAll(header, "%s", "http://"+r.Host+"/token"))
+				}
+				w.WriteHeader(http.StatusUnauthorized)
+			}
+			return true
+		}))
+		if err := pull(t.Context(), newStore(t), name); err != nil {
+			t.Errorf("%q: %v", headers, err)
+		}
+	}
+}
+
 // The token server and the blob store are on other ports. The blob store issues its own tokens.
 func TestLoginStaysWithRegistry(t *testing.T) {
 	s, i := newStore(t), exampleImage()

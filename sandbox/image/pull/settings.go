@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 
 	"github.com/dewarhq/dewar/internal/config"
+	"github.com/dewarhq/dewar/internal/safefile"
 )
 
 // dockerCertsDir has a directory of CA certificates for each registry.
@@ -119,7 +120,7 @@ func (s *settings) rootCAs(host string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("read the host's CA certificates: %w", err)
 	}
 	for _, path := range paths {
-		data, err := os.ReadFile(path)
+		data, err := safefile.ReadPEM(path)
 		if err != nil {
 			return nil, fmt.Errorf("read the CA certificate for %s: %w", host, err)
 		}

@@ -38,7 +38,7 @@ const (
 	CauseCronSchedule  = "cron_schedule"  // when the job runs next
 	CauseDisconnected  = "disconnected"   // the scheduler has no session with the Mesos master
 	CauseUnconfirmed   = "unconfirmed"    // the Mesos master has not confirmed the task in this session, or its executor after a watch
-	CauseQuotaHint     = "quota_hint"     // offers are too small, which a Mesos quota can also cause
+	CauseQuotaHint     = "quota_hint"     // offers are too small, which a Mesos quota can also cause, or the rest of that quota is kept for a replacement
 	CauseMemoryHint    = "memory_hint"    // the task or its predecessor exceeded its container's memory limit, which check commands and hooks share
 )
 
@@ -51,8 +51,9 @@ const (
 	CauseUnknownInstances    = "unknown_instances"    // an update or a restart is waiting because instances are unreachable or unconfirmed, or have not served since
 	CauseHostsLost           = "hosts_lost"           // the task is not placed, because hosts were lost soon after starting its revision
 	CauseDropped             = "dropped"              // the agent could not create the sandbox of the previous task, so the job backs off from it
-	CauseHeld                = "held"                 // an update keeps the instance's old task, because no host could run the new revision
+	CauseHeld                = "held"                 // an update keeps the instance's old task, because no host has capacity for the new revision
 	CauseUnproven            = "unproven"             // an update neither removes instances nor ends until a task of its revision serves
+	CauseUpdatedDown         = "updated_down"         // an update is waiting because instances that have its revision do not serve
 	CauseBudgetWaiting       = "budget_waiting"       // a check fails, and the instance is waiting for the restart budget
 	CauseBudgetHeld          = "budget_held"          // the instance holds the restart budget
 	CauseRescheduling        = "rescheduling"         // the instance will move because of reschedule_after
@@ -72,6 +73,7 @@ const (
 	CauseVolumeOwner       = "volume_owner"        // the volume was created with another --role or --framework
 	CauseMesosOperation    = "mesos_operation"     // Mesos has not carried out an operation on a volume or reservation
 	CauseVolumeUnconfirmed = "volume_unconfirmed"  // after a restore, a new volume requires a confirmation
+	CauseVolumeRestored    = "volume_restored"     // after a restore, the scheduler checks that the instance has no newer volume
 	CauseVolumeAmbiguous   = "volume_ambiguous"    // a storage entry has several volumes, or the volumes are on different hosts
 )
 
@@ -89,6 +91,9 @@ const (
 	CauseRecentFailure = "recent_failure"   // an instance has failed, and became ready less than an hour ago
 	CauseOneHost       = "one_host"         // all instances run on one host, although another has capacity
 	CauseLoopOnOneHost = "loop_on_one_host" // instances are in a crash loop on only one host, and the job has no reschedule_after
+
+	CauseOutdatedSecret   = "outdated_secret"   // the file of a secret has changed since instances read it
+	CauseSecretsUnchecked = "secrets_unchecked" // the hosts of instances could not report whether their secrets are outdated
 )
 
 // Codes of a warning about a scheduler node.

@@ -92,7 +92,7 @@ type Cluster struct {
 
 	Warnings []Cause `json:"warnings,omitempty"` // problems with certificates, with elections and, only from the leader, with volumes and reservations
 
-	LogFormat int `json:"log_format,omitempty"` // format of the replicated log; absent before version 0.12, and while the node is loading its log
+	LogFormat int `json:"log_format,omitempty"` // format of the replicated log; absent while the node is loading its log
 }
 
 // Peer is a scheduler node that replicates the log. Only the address is required to add a peer.
@@ -106,7 +106,7 @@ type Peer struct {
 
 	Lag       *int   `json:"lag,omitempty"`        // number of log entries that the peer has yet to apply; absent if it is unreachable
 	DiskError string `json:"disk_error,omitempty"` // set while the peer has too little disk space to record changes, or cannot write
-	Version   string `json:"version,omitempty"`    // absent if the peer is unreachable or too old to report it
+	Version   string `json:"version,omitempty"`    // absent if the peer is unreachable
 }
 
 // Health is the response of /health and /leader.

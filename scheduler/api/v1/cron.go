@@ -11,7 +11,7 @@ type Cron struct {
 	Next     []time.Time `json:"next"`           // next scheduled times, in the schedule's time zone
 	Runs     []CronRun   `json:"runs"`           // retained runs, newest first
 
-	Failing string `json:"failing,omitempty"` // why the job is not succeeding, for display; absent from older schedulers
+	Failing string `json:"failing,omitempty"` // why the job is not succeeding, for display
 }
 
 // CronRun is one scheduled or manually started run of a cron job.

@@ -7,6 +7,10 @@ import "time"
 // The scheduler then records what the request replaces, until the deployment is finished.
 const DeploymentHeader = "Dewar-Deployment"
 
+// PendingJobsHeader may accompany [DeploymentHeader]. Its value is a JSON array that lists the jobs that the
+// client has yet to deploy, including that of the request, by their positions among the deployment's jobs.
+const PendingJobsHeader = "Dewar-Deployment-Pending"
+
 // DeploymentQuery is a request for the changes of an unfinished deployment.
 type DeploymentQuery struct {
 	Digest string   `json:"digest"` // as in the Dewar-Deployment header
@@ -17,30 +21,8 @@ type DeploymentQuery struct {
 
 // Deployment lists the changes of an unfinished deployment. They expire a day after the last one.
 type Deployment struct {
-	Recorded bool               `json:"recorded"` // false if the log has a format that records no changes
+	Recorded bool               `json:"recorded"` // always true
 	Changes  []DeploymentChange `json:"changes,omitempty"`
-
-	WasReady bool `json:"was_ready,omitempty"` // whether all services were ready when the last of the changes and batch jobs ended
-
-	Sizes map[string]int `json:"sizes,omitempty"` // by job key, the number of instances that the current revision was submitted with
-
-	Milestones []Milestone `json:"milestones,omitempty"` // since the last of the changes, oldest first; absent from older schedulers
-}
-
-// Milestone is a moment at which one job of a deployment completed a revision, all its services were
-// ready, and all its batch jobs had succeeded.
-type Milestone struct {
-	Jobs []CompletedRevision `json:"jobs"` // the current revisions at that moment
-}
-
-// CompletedRevision is a revision that was rolled out or, for a batch job, has succeeded.
-type CompletedRevision struct {
-	Job      string    `json:"job"` // job key
-	Revision int       `json:"revision"`
-	At       time.Time `json:"at"` // when it was completed
-
-	Instances int `json:"instances"` // number of instances that it was submitted with
-	Ready     int `json:"ready"`     // number of instances that were ready at the milestone
 }
 
 // DeploymentChange is what all attempts at a deployment have done to one job, apart from updates that
@@ -51,6 +33,8 @@ type DeploymentChange struct {
 	Revision  int       `json:"revision"`  // the newest that has the deployment's configuration
 	Instances int       `json:"instances"` // number of instances that were deployed
 	At        time.Time `json:"at"`        // when revision was submitted
+
+	Pending []int `json:"pending,omitempty"` // as in the Dewar-Deployment-Pending header of that submission; absent before log format 12
 
 	Previous          int  `json:"previous,omitempty"` // the revision from before; absent if the job is new, or was of another kind
 	PreviousInstances int  `json:"previous_instances,omitempty"`

@@ -2,7 +2,7 @@
 // scheduler's API. openapi.json describes the same API for other languages; a test
 // in scheduler/api keeps it consistent with the types and the routes.
 //
-// The package is stable: later releases of Dewar keep its import path and exported names.
+// The package is public: a change to its exported names requires an upgrade step in the changelog.
 //
 // These are the main routes, with their response types, required roles and request bodies:
 //

@@ -31,16 +31,16 @@ type ProcessFailure struct {
 	Process string `json:"process"`
 	Exit    string `json:"exit"`             // how the run ended, for example "exited with status 1"
 	Output  string `json:"output,omitempty"` // the last line of stderr or stdout, or both with labels
+
+	StoppedBy  string `json:"stopped_by,omitempty"`  // check, ready_timeout or max_runtime, if that has stopped the run; exit is then only a consequence
+	StopReason string `json:"stop_reason,omitempty"` // the details of stopped_by
 }
 
 // String describes the failure in one line, with the output quoted. If a check has stopped the run,
 // the line begins with that check.
 func (f *ProcessFailure) String() string {
-	failure := health.Failure{Process: f.Process, Exit: f.Exit, Output: f.Output}
-	if output := failure.QuoteOutput(); output != "" {
-		return failure.Describe() + ": " + output
-	}
-	return failure.Describe()
+	failure := health.Failure{Process: f.Process, Exit: f.Exit, Output: f.Output, StoppedBy: health.StopRule(f.StoppedBy), StopReason: f.StopReason}
+	return failure.DescribeWithOutput()
 }
 
 // Explain returns a one-line explanation of an instance's state, which may be empty. The

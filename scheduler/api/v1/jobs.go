@@ -14,17 +14,17 @@ type Job struct {
 	Cron      string         `json:"cron_schedule,omitempty"` // set for a cron job
 	CronHeld  string         `json:"cron_held,omitempty"`     // CronPaused or CronKilled if the schedule is not in effect
 
-	Health *JobHealth `json:"health,omitempty"` // absent from older schedulers
-	Stale  *Stale     `json:"stale,omitempty"`  // set while the status of active tasks, and all that follows from it, may be out of date
+	Health *JobHealth `json:"health,omitempty"`
+	Stale  *Stale     `json:"stale,omitempty"` // set while the status of active tasks, and all that follows from it, may be out of date
 
-	State       string `json:"state,omitempty"`        // one word for display, such as RUNNING, DEGRADED or FAILING; absent from older schedulers
+	State       string `json:"state,omitempty"`        // one word for display, such as RUNNING, DEGRADED or FAILING
 	UpdateState string `json:"update_state,omitempty"` // such as UPDATE_PAUSED, if an update is waiting, is rolling back or has failed in the last hour
 	Severity    int    `json:"severity,omitempty"`     // how much attention the job needs: 0 (none), 1 (its update), 2 (pending, degraded or stale) or 3 (failing)
 	Cause       string `json:"cause,omitempty"`        // explains the state by the worst instance or the last update, for display
 
-	OlderRunning int `json:"older_running,omitempty"` // number of instances that tasks counts as PENDING, but whose old task is still RUNNING, as in an update that no host can take; absent from older schedulers
+	OlderRunning int `json:"older_running,omitempty"` // number of instances that tasks counts as PENDING, but whose old task is still RUNNING, as in an update that no host can take
 
-	NewestRevision int `json:"newest_revision,omitempty"` // greater than revision during an update, and after one that did not succeed; absent from older schedulers
+	NewestRevision int `json:"newest_revision,omitempty"` // greater than revision during an update, and after one that did not succeed
 }
 
 // Jobs is a list of jobs.
@@ -54,7 +54,7 @@ type JobStatus struct {
 	DNSName string `json:"dns_name,omitempty"` // set if the node serves DNS
 	Warning string `json:"warning,omitempty"`  // a risk in how the job is deployed, for display
 
-	Time time.Time `json:"time,omitzero"` // when this status was read, on the scheduler's clock; absent from older schedulers
+	Time time.Time `json:"time,omitzero"` // when this status was read, on the scheduler's clock
 }
 
 // RestartFailure describes a rolling restart that has ended early.
@@ -87,7 +87,7 @@ type Instance struct {
 
 	Canary bool `json:"canary,omitempty"` // whether the newest task is a canary that has not been promoted
 
-	Health *InstanceHealth `json:"health,omitempty"` // absent from older schedulers
+	Health *InstanceHealth `json:"health,omitempty"`
 }
 
 // Task is one attempt to run an instance.
@@ -107,9 +107,11 @@ type Task struct {
 	Ancestor  string         `json:"ancestor,omitempty"`  // ID of the task that this one replaces
 	Events    []TaskEvent    `json:"events,omitempty"`    // oldest first
 
-	Ready *bool `json:"ready,omitempty"` // as in InstanceHealth; absent from older schedulers
+	Ready *bool `json:"ready,omitempty"` // as in InstanceHealth
 
 	StatusSince time.Time `json:"status_since,omitzero"` // when the task entered its status, if a change of readiness has moved since
+
+	ForcedStops []string `json:"forced_stops,omitzero"` // for a KILLED task, a sentence about each process that did not exit in time
 }
 
 // TaskEvent is a status change of a task.
@@ -161,7 +163,7 @@ type Done struct {
 	Unchanged bool `json:"unchanged,omitempty"` // whether an update or revert found the job up to date, and created no revision
 	Unproven  bool `json:"unproven,omitempty"`  // whether an update or revert replaced no task, although the tasks are not known to work
 
-	Revision int `json:"revision,omitempty"` // the job's newest revision when the request was applied, including one that it created; absent from older schedulers
+	Revision int `json:"revision,omitempty"` // the job's newest revision when the request was applied, including one that it created
 
 	RevertsTo int   `json:"reverts_to,omitempty"` // for the dry run of a revert, the selected revision
 	Diff      *Diff `json:"diff,omitempty"`       // for the dry run of a revert, what it would change
@@ -176,13 +178,13 @@ type Diff struct {
 	Warning string       `json:"warning,omitempty"` // what the user should know before updating the job, for display
 	Scripts []ScriptDiff `json:"scripts,omitempty"` // the full text of the changed command lines that have several lines
 
-	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update, and from older schedulers
+	KeepsTasks bool `json:"keeps_tasks,omitempty"` // whether an update to the file replaces no task; it may still add or remove instances
 
-	MatchingRevisions []int `json:"matching_revisions,omitempty"` // the retained revisions with the file's configuration, ignoring the instance count of a service; absent from older schedulers
+	MatchesUpdate *bool `json:"matches_update,omitempty"` // whether the update in progress moves the whole job to the file's configuration; absent without an update
 
-	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota, and from older schedulers
+	Quota *QuotaChange `json:"quota,omitempty"` // absent if the job does not count toward a quota
 
-	Version  string `json:"version,omitempty"`   // identifies what the file was compared with, for the parameter if_version; absent from older schedulers
+	Version  string `json:"version,omitempty"`   // identifies what the file was compared with, for the parameter if_version
 	JobsLeft *int   `json:"jobs_left,omitempty"` // for a new job, how many more jobs its role may have
 }
 
@@ -234,9 +236,9 @@ type WhyInstance struct {
 	Vetoes   *Vetoes   `json:"vetoes,omitempty"` // set for an instance that is waiting for placement
 
 	CrashLoop bool    `json:"crash_loop,omitempty"`
-	Details   []Cause `json:"details,omitempty"` // the same causes in the same order, with codes; absent from older schedulers
+	Details   []Cause `json:"details,omitempty"` // the same causes in the same order, with codes
 
-	// Unplaceable is why no known agent could take the pending task even if it were empty. It is set only while an
+	// Unplaceable is what the pending task would lack even after the old task had stopped. It is set only while an
 	// update keeps the old task for that reason. The vetoes then also count what that task occupies.
 	Unplaceable string `json:"unplaceable,omitempty"`
 }
@@ -259,7 +261,7 @@ type Vetoes struct {
 type Veto struct {
 	Agents int    `json:"agents"`
 	Reason string `json:"reason"`
-	Code   string `json:"code,omitempty"` // stable; absent from older schedulers
+	Code   string `json:"code,omitempty"` // stable
 }
 
 // Nearest is the agent that comes closest to fitting a task.

@@ -65,4 +65,5 @@ type LogWarning struct {
 	Task    string `json:"task,omitempty"` // empty if all tasks on the host are affected
 
 	Earlier bool `json:"earlier,omitempty"` // only tasks that the query's field earlier has added are affected
+	Lost    bool `json:"lost,omitempty"`    // lines are missing, and a follower will not get them later
 }

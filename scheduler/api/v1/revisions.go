@@ -14,6 +14,8 @@ type Revision struct {
 	Tasks     int       `json:"tasks"`                // number of active tasks that run it
 	RevertsTo int       `json:"reverts_to,omitempty"` // the earlier revision of which it is a copy, if a revert created it
 
+	Undo *bool `json:"undo,omitempty"` // for a revert, whether it is the undo of "dewar job run --atomic"
+
 	Base int   `json:"base,omitempty"` // the newest earlier revision that was the job's configuration; absent if none is retained
 	Diff *Diff `json:"diff,omitempty"` // the changes from base, if requested
 }
@@ -28,7 +30,7 @@ const (
 )
 
 // UndoReasonPrefix begins the Reason of a revision with which "dewar job run --atomic" undoes another. The
-// number of that one follows.
+// number of that one follows. Users can choose the same reason, so only Revision.Undo identifies an undo.
 const UndoReasonPrefix = "--atomic undoes revision "
 
 // Revisions lists the retained revisions of a job, newest first.

@@ -4,7 +4,7 @@ import "time"
 
 // TaskRuns lists the runs of a task's processes that its host retains.
 type TaskRuns struct {
-	Runs []ProcessRun `json:"runs"` // those of each process are oldest first; empty if the host's observer is older than 0.14
+	Runs []ProcessRun `json:"runs"` // those of each process are oldest first
 }
 
 // ProcessRun is one run of a process.

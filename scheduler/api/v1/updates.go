@@ -17,7 +17,7 @@ type Update struct {
 
 	AuroraID string `json:"aurora_id,omitempty"` // ID in the Thrift API, if the update was started there
 
-	AfterCanaries     *bool `json:"after_canaries,omitempty"`     // whether the scheduler has paused the update after its canaries; absent if it is over, and from older schedulers
+	AfterCanaries     *bool `json:"after_canaries,omitempty"`     // whether the scheduler has paused the update after its canaries; absent if it is over
 	UnhealthyCanaries []int `json:"unhealthy_canaries,omitempty"` // instances that keep a paused update from being resumed without force
 
 	Skipped  []int `json:"skipped,omitempty"`  // instances that could not run; their next task has the target revision
@@ -25,7 +25,7 @@ type Update struct {
 
 	Removed int `json:"removed,omitempty"` // how many of the touched instances are only stopped, because the job shrinks
 
-	Watch float64 `json:"watch,omitempty"` // how long each new task must stay ready, in seconds; absent if the update is over, and from older schedulers
+	Watch float64 `json:"watch,omitempty"` // how long each new task must stay ready, in seconds; absent if the update is over
 }
 
 // UpdateStep is a status change of an update.

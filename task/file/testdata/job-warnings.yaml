@@ -1,8 +1,8 @@
 x-job: &job {role: www, environment: prod, instances: 3, service: true, task: {processes: [{name: p, cmdline: x}]}}
 jobs:
   - {<<: *job, name: no-update-config, sla_policy: {count: 2}}
-  - {<<: *job, name: implicit, sla_policy: {count: 2}, update_config: {batch_size: 2}}
-  - {<<: *job, name: explicit, sla_policy: {count: 2}, update_config: {sla_aware: false}}
+  - {<<: *job, name: implicit, sla_policy: {coordinator_url: "http://c"}, update_config: {batch_size: 2}}
+  - {<<: *job, name: explicit, sla_policy: {coordinator_url: "http://c"}, update_config: {sla_aware: false}}
   - {<<: *job, name: overlap, update_config: {overlap: true}}
   - <<: *job
     name: fixed-port

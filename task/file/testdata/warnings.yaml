@@ -3,7 +3,7 @@ isolation: {hidden: [/root]}
 processes:
   - {name: up, cmdline: "test -x /bin/su && /usr/bin/sudo -n true", ephemeral: true}
   - {name: not, cmdline: "echo pseudo sudoku", ephemeral: true}
-  - {name: argv, argv: [su, -], ephemeral: true}
+  - {name: argv, argv: [su, "-"], ephemeral: true}
   - {name: ends, cmdline: x, final: true, daemon: true, resources: {ram: 1MB}}
   - {name: logs, cmdline: x, ephemeral: true, logger: {rotate: {backups: 1}}}
   - {name: left, cmdline: x, ephemeral: true, leave: true}

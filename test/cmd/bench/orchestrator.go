@@ -61,7 +61,7 @@ func startDewarCluster(c contestant) (orchestrator, error) {
 		if err := d.startMesos(); err != nil {
 			return nil, err
 		}
-		cmd = exec.Command(filepath.Join(c.Bin, "dewar-scheduler"), "--master", d.mesos.Master(), "--dir", dir,
+		cmd = exec.Command(filepath.Join(c.Bin, "dewar-scheduler"), "--master", d.mesos.Master(), "--dir", dir, "--insecure",
 			"--shim", filepath.Join(c.Bin, "dewar-shim"), "--executor", filepath.Join(c.Bin, "dewar-executor"))
 	}
 	var err error

@@ -56,6 +56,6 @@
 // still fails the run, unless it is listed with a reason in test/flaky.txt. With -once nothing
 // is rerun.
 //
-// A test of the last release may fail if test/released/differences.yaml accepts that, or if it
+// A test of the last release may fail if test/released/differences.yaml declares that, or if it
 // passes on the rerun.
 package main

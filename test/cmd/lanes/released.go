@@ -47,7 +47,7 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 	if err := released.CheckDirs(p.tree); err != nil {
 		return nil, fmt.Errorf("work tree: %w", err)
 	}
-	differences, err := released.LoadDifferences(release)
+	differences, err := released.LoadDifferences(p.tree)
 	if err != nil {
 		return nil, err
 	}
@@ -60,6 +60,7 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 		return released.RunsTestsOf(strings.TrimPrefix(pkg.ImportPath, prefix))
 	})
 	l.tree = source
+	l.env = append(l.env, "DEWAR_RELEASED=") // without that and Git, the tests that run still older releases skip
 	l.skip = released.SkipPattern
 	l.secondary = true
 	l.accept = func(t testID, output string) bool {
@@ -71,7 +72,7 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 		}
 	}
 	// The edits come last, or the tests that they touch would count as different from the tree's.
-	if err := released.EditTests(source); err != nil {
+	if err := differences.Apply(source); err != nil {
 		return nil, err
 	}
 	return p.filter(l), nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/released"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
@@ -15,6 +16,9 @@ func TestReleasedLaneRequiresEverySuite(t *testing.T) {
 	release := programs.LastRelease()
 	source := release.Source(t)
 	p := &planner{tree: release.Source(t)}
+	if err := os.WriteFile(filepath.Join(p.tree, released.DifferencesFile), nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := p.releasedLanesIn(source, release); err != nil {
 		t.Fatalf("with all suites: %v", err)
 	}

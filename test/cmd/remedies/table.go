@@ -48,7 +48,8 @@ var pitfalls = []pitfall{
 		{socket + " TestEndlessBody", socket + "/http.go", `maxResponse = 1 << 20`, `maxResponse = 1 << 40`},
 	}},
 	{"redirects", []remedy{
-		{socket + " TestRedirect", socket + "/http.go", `return p.readResponse(conn)`, `(&http.Client{Timeout: time.Second}).Get("http://" + p.hostPort()); return p.readResponse(conn)`},
+		{socket + " TestFollowRedirects", socket + "/redirect.go", `!p.process.FollowRedirects`, `true`},
+		{socket + " TestRedirectReachesNoOtherServer", socket + "/redirect.go", ` && isSamePort`, ` && (isSamePort || true)`},
 	}},
 	{"a slow or missing resolver", []remedy{
 		{socket + " TestLocalFailures", socket + "/reason.go", `if phase == healthcheck.Resolve || `, `if `},

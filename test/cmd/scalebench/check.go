@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
 // check verifies that each instance has exactly one live task, unless it is in the backlog of a
 // batch job, and that all are placed as their constraints require.
 func (s *scheduler) check() (err error) {
-	s.store.View(func(state *core.State) {
-		liveTasks, siblings := map[core.Slot]string{}, map[string]int{}
+	s.store.View(func(state *fsm.State) {
+		liveTasks, siblings := map[fsm.Slot]string{}, map[string]int{}
 		for _, t := range state.Tasks {
-			isBacklog := t.Status == core.TaskPending && !state.Config(t).Job.Service
+			isBacklog := t.Status == fsm.TaskPending && !state.Config(t).Job.Service
 			if !t.Status.Active() || isBacklog {
 				continue
 			}
@@ -49,14 +49,14 @@ func (s *scheduler) check() (err error) {
 
 // explainPending returns why some task cannot be placed.
 func (s *scheduler) explainPending() (reason string) {
-	s.store.View(func(state *core.State) {
-		statuses := map[core.Status]int{}
+	s.store.View(func(state *fsm.State) {
+		statuses := map[fsm.Status]int{}
 		for _, t := range state.Tasks {
 			statuses[t.Status]++
 		}
 		reason = fmt.Sprint(statuses)
 		for _, t := range state.Tasks {
-			if t.Status == core.TaskPending {
+			if t.Status == fsm.TaskPending {
 				reason += fmt.Sprintf("; %s: %+v", t.ID, s.leader.ExplainPending(s.now, t))
 				return
 			}

@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -77,7 +78,7 @@ type liveTask struct {
 type futureReport struct {
 	at     time.Time
 	number int // order of reports with the same time
-	core.Reported
+	fsm.Reported
 }
 
 func newCluster(size int, now time.Time) *cluster {
@@ -106,13 +107,13 @@ func (c *cluster) randomDelay(limit time.Duration) time.Duration {
 }
 
 // dueEvents returns the offers and reports up to now.
-func (c *cluster) dueEvents(now time.Time) (offers []place.Offer, reports []core.Reported) {
+func (c *cluster) dueEvents(now time.Time) (offers []place.Offer, reports []fsm.Reported) {
 	for len(c.reports) > 0 && !c.reports[0].at.After(now) {
 		r := heap.Pop(&c.reports).(futureReport).Reported
 		if c.tasks[r.Task] == nil && !r.HostFault { // it was killed or lost first
 			continue
 		}
-		if r.Status == core.TaskFinished || r.Status == core.TaskKilled {
+		if r.Status == fsm.TaskFinished || r.Status == fsm.TaskKilled {
 			c.release(now, r.Task)
 		}
 		reports = append(reports, r)
@@ -145,16 +146,44 @@ func (c *cluster) offer(a *agent) place.Offer {
 		return o
 	}
 	a.offersPorts = true
+	o.Ports = a.freePorts()
+	return o
+}
+
+// freePorts returns the ports that no task uses.
+func (a *agent) freePorts() (ranges []place.Range) {
 	from := firstPort
 	for port := firstPort; port <= lastPort+1; port++ {
 		if port > lastPort || a.ports[port] {
 			if from < port {
-				o.Ports = append(o.Ports, place.Range{First: from, Last: port - 1})
+				ranges = append(ranges, place.Range{First: from, Last: port - 1})
 			}
 			from = port + 1
 		}
 	}
-	return o
+	return ranges
+}
+
+// inventory returns the size and the unused resources of each agent, including those that are offered.
+func (c *cluster) inventory() place.Inventory {
+	offered := map[*agent]place.Resources{}
+	for _, o := range c.offers {
+		offered[o.of] = offered[o.of].Plus(o.resources)
+	}
+	var inventory place.Inventory
+	for _, a := range c.agents {
+		if a.dead {
+			continue
+		}
+		inventory.Agents = append(inventory.Agents, place.Supply{
+			Agent:     a.Agent,
+			Size:      agentResources,
+			Ports:     []place.Range{{First: firstPort, Last: lastPort}},
+			Free:      a.free.Plus(offered[a]),
+			FreePorts: a.freePorts(),
+		})
+	}
+	return inventory
 }
 
 // nextEventTime returns the time of the next event; zero if there is none.
@@ -170,7 +199,7 @@ func (c *cluster) nextEventTime() time.Time {
 }
 
 // launch accepts an offer for tasks and checks that they fit.
-func (c *cluster) launch(now time.Time, l core.Launch) error {
+func (c *cluster) launch(now time.Time, l leader.Launch) error {
 	a := c.byID[l.Agent]
 	for _, id := range l.Offers {
 		if o := c.offers[id]; o == nil || o.of != a {
@@ -183,17 +212,17 @@ func (c *cluster) launch(now time.Time, l core.Launch) error {
 			return err
 		}
 		launched := now.Add(c.randomDelay(c.jitter))
-		c.scheduleReport(launched.Add(starts), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskStarting})
-		c.scheduleReport(launched.Add(runs), core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskRunning})
+		c.scheduleReport(launched.Add(starts), fsm.Reported{Task: t.Task.ID, Agent: a.ID, Status: fsm.TaskStarting})
+		c.scheduleReport(launched.Add(runs), fsm.Reported{Task: t.Task.ID, Agent: a.ID, Status: fsm.TaskRunning})
 		if !t.Config.Job.Service {
 			exits := launched.Add(runs + c.randomDelay(2*meanBatchTime))
-			c.scheduleReport(exits, core.Reported{Task: t.Task.ID, Agent: a.ID, Status: core.TaskFinished})
+			c.scheduleReport(exits, fsm.Reported{Task: t.Task.ID, Agent: a.ID, Status: fsm.TaskFinished})
 		}
 	}
 	return nil
 }
 
-func (c *cluster) start(t core.Launched, on *agent) error {
+func (c *cluster) start(t leader.Launched, on *agent) error {
 	r, overhead := t.Config.Job.Task.Limits(), place.DefaultOverhead
 	is := &liveTask{on, place.Resources{CPU: r.CPU + overhead.CPU, RAM: r.RAM + overhead.RAM, Disk: r.Disk + overhead.Disk, GPU: r.GPU}, t.Task.Ports}
 	c.tasks[t.Task.ID] = is
@@ -213,7 +242,7 @@ func (c *cluster) start(t core.Launched, on *agent) error {
 // kill kills a task.
 func (c *cluster) kill(now time.Time, id string) {
 	if t := c.tasks[id]; t != nil {
-		c.scheduleReport(now.Add(c.randomDelay(c.jitter)), core.Reported{Task: id, Agent: t.on.ID, Status: core.TaskKilled})
+		c.scheduleReport(now.Add(c.randomDelay(c.jitter)), fsm.Reported{Task: id, Agent: t.on.ID, Status: fsm.TaskKilled})
 	}
 }
 
@@ -231,9 +260,9 @@ func (c *cluster) release(now time.Time, id string) {
 // reconcile reports the state of a task.
 func (c *cluster) reconcile(now time.Time, id string) {
 	if t := c.tasks[id]; t != nil {
-		c.scheduleReport(now, core.Reported{Task: id, Agent: t.on.ID, Status: core.TaskRunning})
+		c.scheduleReport(now, fsm.Reported{Task: id, Agent: t.on.ID, Status: fsm.TaskRunning})
 	} else {
-		c.scheduleReport(now, core.Reported{Task: id, Status: core.TaskLost, HostFault: true, Reason: "REASON_RECONCILIATION"})
+		c.scheduleReport(now, fsm.Reported{Task: id, Status: fsm.TaskLost, HostFault: true, Reason: "REASON_RECONCILIATION"})
 	}
 }
 
@@ -263,7 +292,7 @@ func (c *cluster) revive(now time.Time) {
 	}
 }
 
-func (c *cluster) scheduleReport(at time.Time, r core.Reported) {
+func (c *cluster) scheduleReport(at time.Time, r fsm.Reported) {
 	c.offerCount++
 	heap.Push(&c.reports, futureReport{at, c.offerCount, r})
 }
@@ -283,7 +312,7 @@ func (c *cluster) lose(now time.Time, agents int) (rescinded []string, tasks int
 		if on := c.tasks[id].on; on.dead {
 			tasks++
 			delete(c.tasks, id)
-			c.scheduleReport(now, core.Reported{Task: id, Agent: on.ID, Status: core.TaskPartitioned, Reason: "REASON_AGENT_REMOVED", HostFault: true})
+			c.scheduleReport(now, fsm.Reported{Task: id, Agent: on.ID, Status: fsm.TaskPartitioned, Reason: "REASON_AGENT_REMOVED", HostFault: true})
 		}
 	}
 	return rescinded, tasks

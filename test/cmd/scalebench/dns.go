@@ -13,7 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	dewardns "github.com/dewarhq/dewar/scheduler/dns"
 )
 
@@ -57,34 +57,34 @@ func (s *scenario) queryDNS() (err error) {
 		} else {
 			err = whileQuerying(server.Addr(), name, rate, measure)
 		}
-		if err := errors.Join(err, s.kill(core.KeyOf(&created.Job))); err != nil {
+		if err := errors.Join(err, s.kill(fsm.KeyOf(&created.Job))); err != nil {
 			return err
 		}
 	}
-	return s.kill(core.KeyOf(&small.Job))
+	return s.kill(fsm.KeyOf(&small.Job))
 }
 
-func (s *scenario) newService(name string, size int) *core.Created {
+func (s *scenario) newService(name string, size int) *fsm.Created {
 	created := jobs(options{agents: s.options.agents, jobs: 1, tasks: size})[0].Created
 	created.Job.Name = name
 	return created
 }
 
 // place creates a job and runs until all of its instances are RUNNING.
-func (s *scenario) place(created *core.Created) error {
-	if _, err := s.record([]core.Event{{At: s.now, Created: created}}); err != nil {
+func (s *scenario) place(created *fsm.Created) error {
+	if _, err := s.record([]fsm.Event{{At: s.now, Created: created}}); err != nil {
 		return err
 	}
-	return s.run(func(state *core.State) bool {
-		return state.Counts(core.KeyOf(&created.Job))[core.TaskRunning] == created.Job.Instances
+	return s.run(func(state *fsm.State) bool {
+		return state.Counts(fsm.KeyOf(&created.Job))[fsm.TaskRunning] == created.Job.Instances
 	})
 }
 
-func (s *scenario) kill(key core.Key) error {
-	if _, err := s.record([]core.Event{{At: s.now, Killed: &core.Killed{Job: key}}}); err != nil {
+func (s *scenario) kill(key fsm.Key) error {
+	if _, err := s.record([]fsm.Event{{At: s.now, Killed: &fsm.Killed{Job: key}}}); err != nil {
 		return err
 	}
-	return s.run(func(state *core.State) bool {
+	return s.run(func(state *fsm.State) bool {
 		for range state.ActiveTasks(key) {
 			return false
 		}

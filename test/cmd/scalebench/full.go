@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -23,7 +23,7 @@ const (
 // tasks takes whatever else is free.
 type fullCluster struct {
 	*scenario
-	services []*core.Created
+	services []*fsm.Created
 	costs    []stepCost
 }
 
@@ -69,7 +69,7 @@ func (f *fullCluster) runSteps(o options, agents int) error {
 }
 
 // measureStep records events, and runs until done returns true.
-func (f *fullCluster) measureStep(what string, events []core.Event, done func(*core.State) bool) error {
+func (f *fullCluster) measureStep(what string, events []fsm.Event, done func(*fsm.State) bool) error {
 	start := f.now
 	f.decisionTime = 0
 	runtime.GC()
@@ -101,13 +101,13 @@ func (f *fullCluster) createJobs() error {
 		}
 		f.services = append(f.services, service)
 	}
-	var backlog []core.Event
+	var backlog []fsm.Event
 	for i := range backlogJobs {
 		batch := f.newService(fmt.Sprint("batch", i), min(backlogPerAgent*f.options.agents/backlogJobs, task.MaxInstances))
 		batch.Job.Service = false
 		batch.Job.Role = fmt.Sprint("analytics", i)
 		batch.Job.Task.Resources.CPU = 1.5
-		backlog = append(backlog, core.Event{At: f.now, Created: batch})
+		backlog = append(backlog, fsm.Event{At: f.now, Created: batch})
 	}
 	if _, err := f.record(backlog); err != nil {
 		return err
@@ -128,7 +128,7 @@ func (f *fullCluster) preempt() error {
 	urgent.Job.Task.Resources.CPU = 8
 	f.services = append(f.services, urgent)
 	isLate := f.hasElapsed(maxPreemptionWait)
-	err := f.measureStep("a preferred service preempts", []core.Event{{At: f.now, Created: urgent}}, func(state *core.State) bool {
+	err := f.measureStep("a preferred service preempts", []fsm.Event{{At: f.now, Created: urgent}}, func(state *fsm.State) bool {
 		return f.servicesRun(state) || isLate(state)
 	})
 	if err == nil && isLate(nil) {
@@ -141,23 +141,23 @@ func (f *fullCluster) preempt() error {
 // smaller, so that the leader must keep the capacity for a rollback of each.
 func (f *fullCluster) updateAll() error {
 	updated := f.services[:f.jobs]
-	var events []core.Event
+	var events []fsm.Event
 	for _, service := range updated {
-		next := core.Updated{Job: service.Job, Ports: service.Ports}
+		next := fsm.Updated{Job: service.Job, Ports: service.Ports, Paced: true}
 		next.Job.Task.Resources = new(*service.Job.Task.Resources)
 		next.Job.Task.Resources.CPU = 1.9
 		next.Job.Update = new(task.DefaultUpdateConfig())
 		next.Job.Update.BatchSize = max(1, service.Job.Instances/4)
-		events = append(events, core.Event{At: f.now, Updated: &next})
+		events = append(events, fsm.Event{At: f.now, Updated: &next})
 	}
 	var failure error
-	err := f.measureStep("all services are updated at once", events, func(state *core.State) bool {
+	err := f.measureStep("all services are updated at once", events, func(state *fsm.State) bool {
 		for _, service := range updated {
-			job := state.Jobs[core.KeyOf(&service.Job)]
+			job := state.Jobs[fsm.KeyOf(&service.Job)]
 			if job.Update != nil {
 				return false
 			}
-			if status := job.RecentUpdates[0].Status; status != core.RolledForward {
+			if status := job.RecentUpdates[0].Status; status != fsm.RolledForward {
 				failure = fmt.Errorf("the update of %s is %s", job.Key, status)
 			}
 		}
@@ -171,19 +171,19 @@ func (f *fullCluster) updateAll() error {
 func (f *fullCluster) loseRacks() error {
 	f.removeAgents(max(1, f.options.agents/10))
 	hasElapsed := f.hasElapsed(3 * time.Minute)
-	return f.measureStep("a tenth of the agents are lost", nil, func(state *core.State) bool {
+	return f.measureStep("a tenth of the agents are lost", nil, func(state *fsm.State) bool {
 		return hasElapsed(state) && f.servicesRun(state)
 	})
 }
 
 // hasElapsed returns a condition for run that is true once d has passed.
-func (f *fullCluster) hasElapsed(d time.Duration) func(*core.State) bool {
+func (f *fullCluster) hasElapsed(d time.Duration) func(*fsm.State) bool {
 	end := f.now.Add(d)
-	return func(*core.State) bool { return !f.now.Before(end) }
+	return func(*fsm.State) bool { return !f.now.Before(end) }
 }
 
-func (f *fullCluster) servicesRun(state *core.State) bool {
-	return !slices.ContainsFunc(f.services, func(service *core.Created) bool {
-		return state.Counts(core.KeyOf(&service.Job))[core.TaskRunning] < service.Job.Instances
+func (f *fullCluster) servicesRun(state *fsm.State) bool {
+	return !slices.ContainsFunc(f.services, func(service *fsm.Created) bool {
+		return state.Counts(fsm.KeyOf(&service.Job))[fsm.TaskRunning] < service.Job.Instances
 	})
 }

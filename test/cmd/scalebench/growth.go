@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
-	"github.com/dewarhq/dewar/scheduler/core"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 )
@@ -37,20 +37,20 @@ func (s *scenario) updateRepeatedly(count int) error {
 	if err := s.place(created); err != nil {
 		return err
 	}
-	key, config := core.KeyOf(&created.Job), task.DefaultUpdateConfig()
+	key, config := fsm.KeyOf(&created.Job), task.DefaultUpdateConfig()
 	config.Watch = 0
 	runtime.GC()
 	return s.measure(fmt.Sprintf("one job is updated %d times", count), func() error {
 		for i := range count {
 			process := created.Job.Task.Processes[0]
 			process.Cmdline += fmt.Sprint(" --version ", i)
-			next := core.Updated{Job: created.Job, Ports: created.Ports}
+			next := fsm.Updated{Job: created.Job, Ports: created.Ports, Paced: true}
 			next.Job.Update = &config
 			next.Job.Task.Processes = []task.Process{process}
-			if _, err := s.record([]core.Event{{At: s.now, Updated: &next}}); err != nil {
+			if _, err := s.record([]fsm.Event{{At: s.now, Updated: &next}}); err != nil {
 				return err
 			}
-			if err := s.run(func(state *core.State) bool { return state.Jobs[key].Revision == i+2 }); err != nil {
+			if err := s.run(func(state *fsm.State) bool { return state.Jobs[key].Revision == i+2 }); err != nil {
 				return err
 			}
 		}
@@ -113,7 +113,7 @@ func (s *scenario) drainAll() (drain, activate time.Duration, err error) {
 			}
 		}
 		end := s.now.Add(time.Second)
-		return s.run(func(*core.State) bool { return !s.now.Before(end) })
+		return s.run(func(*fsm.State) bool { return !s.now.Before(end) })
 	})
 	if err != nil {
 		return 0, 0, err

@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )
@@ -45,8 +45,8 @@ func constraints(i, instances int, o options) map[string]string {
 }
 
 // jobs returns services that have equal numbers of instances, give or take one.
-func jobs(o options) []core.Event {
-	var all []core.Event
+func jobs(o options) []fsm.Event {
+	var all []fsm.Event
 	for i := range o.jobs {
 		j := task.DefaultJob()
 		j.Cluster, j.Role, j.Environment, j.Name = "sim", fmt.Sprint("team", i%20), "prod", fmt.Sprint("service", i)
@@ -61,7 +61,7 @@ func jobs(o options) []core.Event {
 		p := task.DefaultProcess()
 		p.Name, p.Cmdline = "server", "exec ./server --port {{thermos.ports[http]}} --config server.yaml"
 		j.Task.Processes = []task.Process{p}
-		all = append(all, core.Event{Created: &core.Created{Job: j, Ports: []string{"http"}}})
+		all = append(all, fsm.Event{Created: &fsm.Created{Job: j, Ports: []string{"http"}}})
 	}
 	return all
 }

@@ -14,7 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/eventlog"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -105,7 +106,7 @@ func measureLoss(original *scenario, mode string) (cost lossCost, err error) {
 
 // isQuiet reports whether all tasks are placed and have sent their last report. Unlike allRunning, it
 // does not scan the state, which would add to the baseline.
-func (s *scenario) isQuiet(*core.State) bool {
+func (s *scenario) isQuiet(*fsm.State) bool {
 	return len(s.cluster.tasks) == s.options.tasks && len(s.reports) == 0
 }
 
@@ -124,13 +125,13 @@ func (s *scenario) copy() (*scenario, error) {
 	if err := c.lead(node); err != nil {
 		return nil, err
 	}
-	node.View(func(state *core.State) {
+	node.View(func(state *fsm.State) {
 		for _, t := range state.Tasks {
-			err = errors.Join(err, c.start(core.Launched{Task: t, Config: state.Config(t)}, c.byID[t.Agent]))
+			err = errors.Join(err, c.start(leader.Launched{Task: t, Config: state.Config(t)}, c.byID[t.Agent]))
 		}
 	})
 	end := c.now.Add(time.Minute)
-	return c, errors.Join(err, c.run(func(*core.State) bool { return !c.now.Before(end) }))
+	return c, errors.Join(err, c.run(func(*fsm.State) bool { return !c.now.Before(end) }))
 }
 
 // checkLog verifies that a log has each agent, each lost task, each replacement and its readiness, and nothing else.

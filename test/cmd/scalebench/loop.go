@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/dewarhq/dewar/scheduler/place"
 	"time"
+
+	"github.com/dewarhq/dewar/scheduler/place"
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/eventlog"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
@@ -22,7 +24,7 @@ type scheduler struct {
 	now    time.Time
 	store  *store.Store
 	term   *store.Term
-	leader *core.Leader
+	leader *leader.Leader
 
 	agentLog *eventlog.Agents // nil unless the log is measured
 
@@ -37,7 +39,7 @@ func (s *scheduler) timePerDecision() time.Duration {
 	return s.decisionTime / time.Duration(max(1, s.assigned))
 }
 
-// lead waits until a store is the leader and creates the scheduler's core from its
+// lead waits until a store is the leader and creates the scheduler's Leader from its
 // state.
 func (s *scheduler) lead(node *store.Store) error {
 	select {
@@ -48,15 +50,16 @@ func (s *scheduler) lead(node *store.Store) error {
 		return errors.New("the store did not become the leader within a minute")
 	}
 	s.store = node
-	node.View(func(state *core.State) {
-		s.leader = core.Lead(state, place.Config{Seed: 1})
+	node.Observe(func(state *fsm.State) func(*fsm.Delta) {
+		s.leader = leader.New(state, place.Config{Seed: 1})
 		s.leader.Subscribed(s.now)
+		return s.leader.Observe
 	})
 	return nil
 }
 
 // run advances the time until done returns true, for at most two hours.
-func (s *scheduler) run(done func(*core.State) bool) error {
+func (s *scheduler) run(done func(*fsm.State) bool) error {
 	for end := s.now.Add(2 * time.Hour); ; {
 		wake, err := s.step()
 		if err != nil {
@@ -69,7 +72,7 @@ func (s *scheduler) run(done func(*core.State) bool) error {
 			continue
 		}
 		finished := false
-		s.store.View(func(state *core.State) { finished = done(state) })
+		s.store.View(func(state *fsm.State) { finished = done(state) })
 		if finished {
 			return nil
 		}
@@ -84,14 +87,14 @@ func (s *scheduler) run(done func(*core.State) bool) error {
 // together with the decisions, and then carries out the decisions.
 func (s *scheduler) step() (wake time.Time, err error) {
 	offers, reports := s.dueEvents(s.now)
-	var received []core.Event
-	var d core.Decision
-	s.store.View(func(state *core.State) {
+	var received []fsm.Event
+	var d leader.Decision
+	s.store.View(func(state *fsm.State) {
 		for _, r := range reports {
 			s.leader.Confirm(s.now, r)
-			if r := state.ForLog(r); state.Changes(r) {
+			if r := leader.ForLog(state, r); state.Changes(r) {
 				s.leader.HandleReport(s.now, r)
-				received = append(received, core.Event{At: s.now, Reported: &r})
+				received = append(received, fsm.Event{At: s.now, Reported: &r})
 			}
 		}
 		s.logAgents(state, offers, reports)
@@ -110,14 +113,27 @@ func (s *scheduler) step() (wake time.Time, err error) {
 	if err := s.term.Confirm(background); err != nil {
 		return wake, err
 	}
-	if len(events) > 0 {
+	if d.ReadInventory {
+		s.readInventory()
+	}
+	if len(events) > 0 || d.ReadInventory {
 		d.Wake = s.now // they may have consequences
 	}
 	return d.Wake, s.sendCalls(d, outcomes)
 }
 
+// readInventory passes the master's inventory to the leader. Its work on that counts toward the decisions.
+func (s *scheduler) readInventory() {
+	inventory := s.inventory()
+	s.store.View(func(*fsm.State) {
+		start := cpuTime(unix.CLOCK_THREAD_CPUTIME_ID)
+		s.leader.HandleInventory(s.now, s.now, inventory, nil)
+		s.decisionTime += cpuTime(unix.CLOCK_THREAD_CPUTIME_ID) - start
+	})
+}
+
 // logAgents passes the master's messages to the log, as the scheduler's loop does.
-func (s *scheduler) logAgents(state *core.State, offers []place.Offer, reports []core.Reported) {
+func (s *scheduler) logAgents(state *fsm.State, offers []place.Offer, reports []fsm.Reported) {
 	if s.agentLog == nil {
 		return
 	}
@@ -129,7 +145,7 @@ func (s *scheduler) logAgents(state *core.State, offers []place.Offer, reports [
 	}
 }
 
-func (s *scheduler) record(events []core.Event) ([]core.Outcome, error) {
+func (s *scheduler) record(events []fsm.Event) ([]fsm.Outcome, error) {
 	s.events += len(events)
 	outcomes, err := s.term.Propose(background, events...)
 	for _, o := range outcomes {
@@ -141,7 +157,7 @@ func (s *scheduler) record(events []core.Event) ([]core.Outcome, error) {
 }
 
 // sendCalls sends the decisions to the master.
-func (s *scheduler) sendCalls(d core.Decision, outcomes []core.Outcome) error {
+func (s *scheduler) sendCalls(d leader.Decision, outcomes []fsm.Outcome) error {
 	if d.Revive {
 		s.revive(s.now)
 	}
@@ -159,7 +175,7 @@ func (s *scheduler) sendCalls(d core.Decision, outcomes []core.Outcome) error {
 		s.kill(s.now, k.Task)
 	}
 	for _, t := range d.ReportRequests {
-		s.scheduleReport(s.now, core.Reported{Task: t.ID, Agent: t.Agent, Status: core.TaskRunning, NoHealth: true})
+		s.scheduleReport(s.now, fsm.Reported{Task: t.ID, Agent: t.Agent, Status: fsm.TaskRunning, NoHealth: true})
 	}
 	if d.Reconcile != nil {
 		for _, t := range d.Reconcile.Tasks {

@@ -1,9 +1,9 @@
-// Command scalebench runs the scheduler's core and store with a large cluster of simulated
+// Command scalebench runs the scheduler's leader and store with a large cluster of simulated
 // agents and measures the time.
 //
 //	go run ./test/cmd/scalebench [-agents 10000] [-jobs 500] [-tasks 100000] [-only ROWS] [-brief] [-dns] [-dir DIR] [-profile FILE]
 //
-// Core and store are the real ones, and the log is written and synced to disk. The
+// Leader and store are the real ones, and the log is written and synced to disk. The
 // master, its agents and the clock are simulated: time advances when nothing is left
 // to do at a moment. So the results are the work of the scheduler and the time for
 // which it makes a cluster wait. Clusters of a hundredth and a tenth of the size come

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -76,7 +77,7 @@ func restore(s *store.Store, backup string) error {
 func waitForTasks(s *store.Store, tasks int) error {
 	for cursor := uint64(0); ; {
 		count := 0
-		now := s.View(func(state *core.State) { count = len(state.Tasks) })
+		now := s.View(func(state *fsm.State) { count = len(state.Tasks) })
 		if count >= tasks {
 			return nil
 		}
@@ -114,15 +115,15 @@ func placeFirstTask(node *store.Store) error {
 		return err
 	}
 	offers, _ := s.dueEvents(s.now)
-	node.View(func(*core.State) { s.leader.Offer(s.now, offers[0]) })
-	var d core.Decision
+	node.View(func(*fsm.State) { s.leader.Offer(s.now, offers[0]) })
+	var d leader.Decision
 	for deadline := time.Now().Add(launchTimeout); len(d.Launches) == 0; {
 		if time.Now().After(deadline) || d.Wake.After(deadline) {
 			return errNoLaunch
 		}
 		time.Sleep(time.Until(d.Wake)) // a new leader first waits for missed status updates
 		s.now = time.Now()
-		node.View(func(*core.State) { d = s.leader.Decide(s.now) })
+		node.View(func(*fsm.State) { d = s.leader.Decide(s.now) })
 		if _, err := s.record(d.Events); err != nil {
 			return err
 		}

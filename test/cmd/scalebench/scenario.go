@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/dewarhq/dewar/scheduler/core"
+	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 )
@@ -52,7 +52,7 @@ func runScenario(o options, scenes ...func(*scenario) error) (err error) {
 
 // change records events and runs until done returns true, while another process requests
 // the list of jobs.
-func (s *scenario) change(what string, events []core.Event, done func(*core.State) bool) error {
+func (s *scenario) change(what string, events []fsm.Event, done func(*fsm.State) bool) error {
 	r, err := startPoller(s.store)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (s *scenario) change(what string, events []core.Event, done func(*core.Stat
 	err = s.measure(what, func() error {
 		for _, e := range events {
 			e.At = s.now
-			if _, err := s.record([]core.Event{e}); err != nil {
+			if _, err := s.record([]fsm.Event{e}); err != nil {
 				return err
 			}
 		}
@@ -85,20 +85,20 @@ func (s *scenario) fill() error {
 func (s *scenario) update() error {
 	size := max(1, s.options.tasks/10)
 	created := s.newService("updated", size)
-	key := core.KeyOf(&created.Job)
-	if err := s.change(fmt.Sprintf("a service of %d instances is placed and runs", size), []core.Event{{Created: created}}, func(s *core.State) bool {
-		return s.Counts(key)[core.TaskRunning] == size
+	key := fsm.KeyOf(&created.Job)
+	if err := s.change(fmt.Sprintf("a service of %d instances is placed and runs", size), []fsm.Event{{Created: created}}, func(s *fsm.State) bool {
+		return s.Counts(key)[fsm.TaskRunning] == size
 	}); err != nil {
 		return err
 	}
-	next := core.Updated{Job: created.Job, Ports: created.Ports}
+	next := fsm.Updated{Job: created.Job, Ports: created.Ports, Paced: true}
 	next.Job.Task.Resources = &task.Resources{CPU: 0.5, RAM: 1 << 30, Disk: 1 << 30}
 	config := task.DefaultUpdateConfig()
 	config.BatchSize, config.Watch = max(1, size/10), 0
 	next.Job.Update = &config
-	if err := s.change("it is updated, a tenth of it at a time", []core.Event{{Updated: &next}}, func(s *core.State) bool {
+	if err := s.change("it is updated, a tenth of it at a time", []fsm.Event{{Updated: &next}}, func(s *fsm.State) bool {
 		updates := s.Jobs[key].RecentUpdates
-		return len(updates) > 0 && updates[0].Status == core.RolledForward
+		return len(updates) > 0 && updates[0].Status == fsm.RolledForward
 	}); err != nil {
 		return err
 	}
@@ -118,10 +118,10 @@ func (s *scenario) drain() error {
 		}
 	}
 	if err := s.measure(fmt.Sprintf("%d machines are drained: %d tasks move", len(hosts), tasks), func() error {
-		if _, err := s.record([]core.Event{{At: s.now, Drained: &core.Drained{Hosts: hosts, Timeout: task.Duration(time.Hour)}}}); err != nil {
+		if _, err := s.record([]fsm.Event{{At: s.now, Drained: &fsm.Drained{Hosts: hosts, Timeout: task.Duration(time.Hour)}}}); err != nil {
 			return err
 		}
-		return s.run(func(state *core.State) bool {
+		return s.run(func(state *fsm.State) bool {
 			for _, t := range state.Tasks {
 				if draining[t.Host] && t.Status.Active() {
 					return false
@@ -132,7 +132,7 @@ func (s *scenario) drain() error {
 	}); err != nil {
 		return err
 	}
-	_, err := s.record([]core.Event{{At: s.now, Activated: &core.Activated{Hosts: hosts}}})
+	_, err := s.record([]fsm.Event{{At: s.now, Activated: &fsm.Activated{Hosts: hosts}}})
 	return err
 }
 
@@ -151,7 +151,7 @@ func (s *scenario) loseAgents() error {
 // removeAgents makes the first n agents unreachable, and returns the number of their tasks.
 func (s *scenario) removeAgents(n int) int {
 	rescinded, tasks := s.lose(s.now, n)
-	s.store.View(func(*core.State) {
+	s.store.View(func(*fsm.State) {
 		for _, offer := range rescinded {
 			s.leader.Rescind(offer)
 		}
@@ -170,7 +170,7 @@ func (s *scenario) removeAgents(n int) int {
 func (s *scenario) idle() error {
 	end := s.now.Add(time.Hour)
 	return s.measure("an hour passes in which nothing happens", func() error {
-		return s.run(func(*core.State) bool { return !s.now.Before(end) })
+		return s.run(func(*fsm.State) bool { return !s.now.Before(end) })
 	})
 }
 
@@ -213,11 +213,11 @@ func (s *scenario) killLeader() error {
 }
 
 // allRunning reports whether all wanted tasks are running, and no others.
-func (s *scenario) allRunning(state *core.State) bool {
+func (s *scenario) allRunning(state *fsm.State) bool {
 	run := 0
 	for _, t := range state.Tasks {
 		switch {
-		case t.Status == core.TaskRunning:
+		case t.Status == fsm.TaskRunning:
 			run++
 		case t.Status.Active():
 			return false
@@ -227,9 +227,9 @@ func (s *scenario) allRunning(state *core.State) bool {
 }
 
 // allPlaced reports whether no task waits for an agent.
-func allPlaced(state *core.State) bool {
+func allPlaced(state *fsm.State) bool {
 	for _, t := range state.Tasks {
-		if t.Status == core.TaskPending || t.Status == core.TaskThrottled {
+		if t.Status == fsm.TaskPending || t.Status == fsm.TaskThrottled {
 			return false
 		}
 	}

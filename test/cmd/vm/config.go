@@ -77,10 +77,10 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 }
 
 // baseModules are the kernel modules that every guest has. With the second line, a test can create
-// a slow disk of its own.
+// a disk of its own.
 var baseModules = []string{
 	"virtio_pci", "virtio_console", "virtiofs", "overlay",
-	"null_blk", "bfq", "ext4", "crc32c_generic",
+	"null_blk", "loop", "bfq", "ext4", "crc32c_generic",
 }
 
 // prepare finds or creates everything that the guest needs.

@@ -28,7 +28,7 @@
 // -delegate delegates the command's v2 cgroup to its user, like Delegate=yes. -quota mounts file
 // systems with project quotas at /vm/ext4 and /vm/xfs.
 //
-// Every guest has the modules null_blk and bfq, for tests that create a slow disk. Those without
+// Every guest has the modules null_blk, loop and bfq, for tests that create a disk. Those without
 // systemd also have tun, veth and bridge, for private networks.
 //
 // -systemd runs the host's systemd as the guest's init, with D-Bus and only the services that

@@ -16,10 +16,10 @@ type image struct {
 	pkg     string // the package that contains the program
 }
 
-// quotaImages support project quotas (mount option prjquota). The loop module is for tests that
-// create their own file systems. 300 MB is the minimum size of mkfs.xfs; the files are sparse.
+// quotaImages support project quotas (mount option prjquota). 300 MB is the minimum size of
+// mkfs.xfs; the files are sparse.
 var quotaImages = []image{
-	{disk{"ext4", "/vm/ext4"}, []string{"ext4", "crc32c_generic", "quota_v2", "loop"}, 128 << 20,
+	{disk{"ext4", "/vm/ext4"}, []string{"ext4", "crc32c_generic", "quota_v2"}, 128 << 20,
 		"mkfs.ext4", []string{"-q", "-F", "-O", "quota,project", "-E", "quotatype=prjquota,lazy_itable_init=1,root_owner=0:0"}, "e2fsprogs"},
 	{disk{"xfs", "/vm/xfs"}, []string{"xfs", "crc32c_generic"}, 300 << 20, "mkfs.xfs", []string{"-q", "-f"}, "xfsprogs"},
 }

@@ -94,9 +94,6 @@ func (b *Browser) Open(address string, expected ...string) *Tab {
 	return tab
 }
 
-// Within returns the same tab for a subtest, which its failures then fail.
-func (tab *Tab) Within(t testing.TB) *Tab { return &Tab{t, tab.ctx} }
-
 // runAction runs an action in the tab and fails the test on an error.
 func runAction[T any](tab *Tab, what string, action chromedp.Action[T]) T {
 	tab.t.Helper()

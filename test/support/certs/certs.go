@@ -37,6 +37,7 @@ type Options struct {
 	For      time.Duration      // its lifetime
 	Usages   []x509.ExtKeyUsage // nil allows all
 	Nameless bool               // it does not name Host
+	DNSNames []string           // host names for which it is also valid
 }
 
 // NewCA returns a CA that is valid from now on.
@@ -61,7 +62,7 @@ func newCA(tb testing.TB, lifetime time.Duration, issuer *CA) *CA {
 // Issue writes a new certificate and its key.
 func (ca *CA) Issue(tb testing.TB, certFile, keyFile string, o Options) {
 	tb.Helper()
-	template := &x509.Certificate{ExtKeyUsage: o.Usages}
+	template := &x509.Certificate{ExtKeyUsage: o.Usages, DNSNames: o.DNSNames}
 	if !o.Nameless {
 		template.IPAddresses = []net.IP{net.ParseIP(Host)}
 	}

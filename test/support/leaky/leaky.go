@@ -48,6 +48,17 @@ func Draw(t *rapid.T) Log {
 	return Log{Secret: secret + rapid.SampledFrom([]string{"", "\n"}).Draw(t, "ending"), Text: strings.Join(lines, "\n") + "\n"}
 }
 
+// Examples returns n logs that contain their secret, always the same ones, for tests that are too slow for
+// rapid.Check.
+func Examples(n int) (logs []Log) {
+	for seed := 0; len(logs) < n; seed++ {
+		if log := rapid.Custom(Draw).Example(seed); strings.Contains(log.Text, secretMark) {
+			logs = append(logs, log)
+		}
+	}
+	return logs
+}
+
 // drawValue returns runs of a mark with separators between them.
 func drawValue(t *rapid.T, mark string, separators ...string) string {
 	value := mark
@@ -104,8 +115,14 @@ func escape(s string, byCode, escapesSlashes bool) string {
 	return b.String()
 }
 
+// TB is a *testing.T or a *rapid.T.
+type TB interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
 // CheckSecret fails the test if a quotation has a part of Log.Secret.
-func CheckSecret(t *rapid.T, name, quotation string) {
+func CheckSecret(t TB, name, quotation string) {
 	t.Helper()
 	if strings.Contains(quotation, secretMark) {
 		t.Fatalf("%s has the secret: %q", name, quotation)
@@ -113,7 +130,7 @@ func CheckSecret(t *rapid.T, name, quotation string) {
 }
 
 // CheckURLs fails the test if a quotation has a part of the credentials of a URL.
-func CheckURLs(t *rapid.T, name, quotation string) {
+func CheckURLs(t TB, name, quotation string) {
 	t.Helper()
 	if strings.Contains(quotation, credentialMark) {
 		t.Fatalf("%s has the credentials of a URL: %q", name, quotation)
@@ -121,7 +138,7 @@ func CheckURLs(t *rapid.T, name, quotation string) {
 }
 
 // Check is CheckSecret and CheckURLs.
-func Check(t *rapid.T, name, quotation string) {
+func Check(t TB, name, quotation string) {
 	t.Helper()
 	CheckSecret(t, name, quotation)
 	CheckURLs(t, name, quotation)

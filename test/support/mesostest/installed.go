@@ -84,6 +84,13 @@ func agentFlags(dir string, c agent.Config) []string {
 	for _, name := range []string{"runtime_dir", "fetcher_cache_dir", "docker_store_dir", "appc_store_dir"} {
 		flags = append(flags, "--"+name+"="+filepath.Join(dir, name))
 	}
+	if len(c.Attributes) > 0 {
+		var attributes []string
+		for _, a := range c.Attributes {
+			attributes = append(attributes, a.Name+":"+a.Text.GetValue())
+		}
+		flags = append(flags, "--attributes="+strings.Join(attributes, ";"))
+	}
 	if c.Environment != nil {
 		flags = append(flags, "--executor_environment_variables="+toJSON(c.Environment))
 	}

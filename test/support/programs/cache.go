@@ -27,8 +27,8 @@ type buildCache struct {
 var (
 	treeBuilds = buildCache{name: "programs", maxIdle: 3}
 
-	// Several test packages use every release, and two other builds of old commits.
-	releaseBuilds = buildCache{name: "releases", maxIdle: len(Releases) + 2}
+	// test/upgrade uses every release, and other packages use all programs of the last one.
+	releaseBuilds = buildCache{name: "releases", maxIdle: len(Releases) + 1}
 )
 
 // toolchain is part of every cache key.

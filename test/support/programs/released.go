@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -34,6 +33,7 @@ var Releases = []Release{
 	{Commit: "8eb626d2ca6b3dc2a1eb48662cc16165bc2d5c2b", LogFormat: 9},
 	{Commit: "09304f3474dcd8ae041a7f92c5cae7fcbeb4c9cb", LogFormat: 9},
 	{Commit: "320d7daf22a6be87dad7c2bde822cd1305989953", LogFormat: 10},
+	{Commit: "4a1cf9788b11f37e8fecfc5456555484e538f626", LogFormat: 11},
 }
 
 // LastRelease returns the newest release.
@@ -54,13 +54,10 @@ func (r Release) AllPrograms(tb testing.TB) string {
 	return r.provide(tb, "...", containerProgram)
 }
 
-// Program returns the path of one program. r may also be a commit that was never released.
+// Program returns the path of one of the programs in Dir.
 func (r Release) Program(tb testing.TB, name string) string {
 	tb.Helper()
-	if slices.Contains(Releases, r) {
-		return filepath.Join(r.Dir(tb), name)
-	}
-	return filepath.Join(r.provide(tb, name), name)
+	return filepath.Join(r.Dir(tb), name)
 }
 
 // provide returns a directory with the named programs: $DEWAR_RELEASED/COMMIT if that exists,

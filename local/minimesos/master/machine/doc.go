@@ -3,6 +3,7 @@
 //
 //	SchedulerCall      a call of the scheduler API       ─▶ Reply, SchedulerEvent, CloseStream
 //	OperatorCall       a call of the operator API        ─▶ Reply, OperatorEvent
+//	EndpointRequest    a request for /slaves or /roles   ─▶ Reply
 //	StreamClosed       a client closed its stream
 //	AgentConnected     an agent connected
 //	AgentMessage       an agent sent a message           ─▶ Send
@@ -19,11 +20,14 @@
 // with the smallest dominant share. Reserved resources are offered only in their role. A declined
 // offer is not repeated until the filter expires or the agent has more free resources.
 //
+// A role's quota limits what its tasks, executors, reservations and outstanding offers have
+// together. Agents, in varying order, then offer only the rest of the limit.
+//
 // The operations of an ACCEPT are validated and applied one by one, so a failure neither undoes
 // earlier operations nor stops later ones. Agents store their reservations and persistent
 // volumes, and report them when they register.
 //
-// Not supported: static and refined reservations, shared volumes, SHRINK_VOLUME, quota, weights,
-// oversubscription, resource providers, set resources and authentication. Calls that use them are
-// rejected as a real master rejects disallowed calls, or have no API here.
+// Not supported: static and refined reservations, shared volumes, SHRINK_VOLUME, quota guarantees,
+// weights, oversubscription, resource providers, set resources and authentication. Calls that use
+// them are rejected as a real master rejects disallowed calls, or have no API here.
 package machine

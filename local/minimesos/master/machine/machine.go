@@ -49,6 +49,8 @@ type (
 		Stream string
 		Call   *master.Call
 	}
+	// EndpointRequest is a request for SlavesEndpoint or RolesEndpoint.
+	EndpointRequest struct{ Path string }
 	// Tick reports that the time returned by NextDeadline has come.
 	Tick struct{}
 )
@@ -57,12 +59,13 @@ type (
 type Output interface{ output() }
 
 type (
-	// Reply is the response to a SchedulerCall or OperatorCall: an HTTP status with an error
-	// message or a response body.
+	// Reply is the response to a SchedulerCall, OperatorCall or EndpointRequest: an HTTP status
+	// with an error message or a response body.
 	Reply struct {
 		Status   int
 		Text     string
 		Response *master.Response
+		JSON     any // the body for an EndpointRequest, to be encoded
 	}
 	// SchedulerEvent sends an event to a scheduler. The event must not be changed.
 	SchedulerEvent struct {
@@ -89,6 +92,7 @@ func (AgentConnected) input()    {}
 func (AgentMessage) input()      {}
 func (AgentDisconnected) input() {}
 func (OperatorCall) input()      {}
+func (EndpointRequest) input()   {}
 func (Tick) input()              {}
 
 func (Reply) output()          {}
@@ -111,7 +115,8 @@ type Machine struct {
 	conns  map[ConnID]*agent // nil if no agent has registered on it yet
 	absent map[string]*removedAgent
 	offers map[string]*offer
-	total  resourceSet // of all registered agents
+	total  resourceSet        // of all registered agents
+	limits map[string]Scalars // quota limits, by role
 
 	schedule       maintenance
 	watchers       watchers
@@ -127,7 +132,7 @@ func New(now time.Time, config Config, registry Registry) *Machine {
 	m := &Machine{
 		config: config, started: now, now: now, lastPing: now,
 		agents: map[string]*agent{}, conns: map[ConnID]*agent{}, absent: map[string]*removedAgent{},
-		offers: map[string]*offer{},
+		offers: map[string]*offer{}, limits: map[string]Scalars{},
 	}
 	m.recoverRegistry(registry)
 	return m
@@ -152,6 +157,8 @@ func (m *Machine) Step(now time.Time, in Input) []Output {
 		m.handleDisconnect(in.Conn)
 	case OperatorCall:
 		m.handleOperatorCall(in.Stream, in.Call)
+	case EndpointRequest:
+		m.handleEndpointRequest(in.Path)
 	}
 	m.runTimers()
 	return m.out

@@ -61,13 +61,16 @@ func (m *Machine) allocateAfter(t time.Time) {
 func (m *Machine) makeOffers() {
 	m.nextAllocation = time.Time{}
 	offers := map[*framework][]mesos.Offer{}
-	for _, a := range m.agentsByAge() {
+	usage := m.quotaUsage()
+	for _, a := range m.allocationOrder() {
 		for a.active() && a.free.allocatable() { // an offer leaves the reservations of other roles
-			f, role := m.selectFramework(a)
+			f, role := m.selectFramework(a, usage)
 			if f == nil {
 				break
 			}
-			offers[f] = append(offers[f], m.makeOffer(f, a, role))
+			resources := m.offerable(a, role, usage)
+			usage.addOffer(role, resources)
+			offers[f] = append(offers[f], m.makeOffer(f, a, role, resources))
 		}
 	}
 	for _, f := range m.frameworks {
@@ -81,14 +84,14 @@ func (m *Machine) makeOffers() {
 // selectFramework returns the framework and role to which the agent's free resources are
 // offered: of those that accept them, the framework with the smallest dominant share, in the role
 // that has had the fewest offers.
-func (m *Machine) selectFramework(a *agent) (best *framework, bestRole string) {
+func (m *Machine) selectFramework(a *agent, usage quotaUsage) (best *framework, bestRole string) {
 	minShare := 0.0
 	for _, f := range m.frameworks {
 		if f.stream == "" || a.hasGPUs() && !hasCapability(&f.info, mesos.FrameworkInfo_Capability_GPU_RESOURCES) {
 			continue
 		}
 		for _, role := range f.roles() {
-			available := a.free.allocatableTo(role)
+			available := m.offerable(a, role, usage)
 			if f.suppressed[role] || !available.allocatable() || m.isFiltered(f, offerFilter{agent: a.id, role: role, resources: available}) {
 				continue
 			}
@@ -115,8 +118,8 @@ func (m *Machine) dominantShare(f *framework) float64 {
 	return share
 }
 
-func (m *Machine) makeOffer(f *framework, a *agent, role string) mesos.Offer {
-	o := m.addOffer(&offer{f: f, a: a, role: role, resources: a.free.allocatableTo(role).inOfferOrder()})
+func (m *Machine) makeOffer(f *framework, a *agent, role string, resources resourceSet) mesos.Offer {
+	o := m.addOffer(&offer{f: f, a: a, role: role, resources: resources.inOfferOrder()})
 	f.offerCounts[role]++
 	allocated := &mesos.Resource_AllocationInfo{Role: &role}
 	if !hasCapability(&f.info, mesos.FrameworkInfo_Capability_MULTI_ROLE) {

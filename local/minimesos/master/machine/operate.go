@@ -28,6 +28,8 @@ func (m *Machine) handleOperatorCall(stream string, c *master.Call) {
 		m.reply(m.deactivate(c.DeactivateAgent.AgentID.Value))
 	case c.Type == master.Call_REACTIVATE_AGENT && c.ReactivateAgent != nil:
 		m.reply(m.reactivate(c.ReactivateAgent.AgentID.Value))
+	case c.Type == master.Call_UPDATE_QUOTA && c.UpdateQuota != nil:
+		m.reply(m.updateQuota(c.UpdateQuota))
 	case c.Type == master.Call_UPDATE_MAINTENANCE_SCHEDULE && c.UpdateMaintenanceSchedule != nil:
 		m.reschedule(c.UpdateMaintenanceSchedule.Schedule)
 	case c.Type == master.Call_START_MAINTENANCE && c.StartMaintenance != nil:

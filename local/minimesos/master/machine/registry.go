@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"maps"
 	"time"
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
@@ -14,7 +15,8 @@ type Registry struct {
 	Unreachable []AbsentAgent
 	Gone        []AbsentAgent
 	Schedule    plans.Schedule
-	Down        []string // names of hosts
+	Down        []string           // names of hosts
+	Limits      map[string]Scalars `json:",omitempty"` // quota limits, by role
 }
 
 // Agent is a known agent with the operators' settings.
@@ -58,6 +60,7 @@ func (m *Machine) Registry() (r Registry, changed bool) {
 		}
 	}
 	r.Schedule, r.Down = m.schedule.plan, sortedKeys(m.schedule.down)
+	r.Limits = maps.Clone(m.limits)
 	return r, true
 }
 
@@ -73,6 +76,7 @@ func (m *Machine) recoverRegistry(r Registry) {
 	for _, removed := range r.Gone {
 		m.absent[removed.Info.ID.GetValue()] = &removedAgent{info: removed.Info, since: removed.Since, gone: true}
 	}
+	maps.Copy(m.limits, r.Limits)
 	m.schedule.set(r.Schedule)
 	m.schedule.down = newSet(r.Down)
 }

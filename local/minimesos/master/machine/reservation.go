@@ -64,7 +64,7 @@ func (r *reservation) info() mesos.Resource_ReservationInfo {
 // or reserved for the role or one of its ancestors.
 func (a resourceSet) allocatableTo(role string) resourceSet {
 	return a.filter(func(q quantity) bool {
-		return !q.isReserved() || role == q.reservation.role || strings.HasPrefix(role, q.reservation.role+"/")
+		return !q.isReserved() || isInSubtree(role, q.reservation.role)
 	})
 }
 

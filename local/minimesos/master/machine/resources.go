@@ -43,9 +43,10 @@ func newResourceSet(resources []mesos.Resource) resourceSet {
 	return a
 }
 
-func (q quantity) isEmpty() bool    { return q.milli == 0 && len(q.ranges) == 0 }
-func (q quantity) isReserved() bool { return q.reservation != nil }
-func (q quantity) volumeID() string { return q.volume.GetPersistence().GetID() }
+func (q quantity) isEmpty() bool      { return q.milli == 0 && len(q.ranges) == 0 }
+func (q quantity) isReserved() bool   { return q.reservation != nil }
+func (q quantity) isUnreserved() bool { return q.reservation == nil }
+func (q quantity) volumeID() string   { return q.volume.GetPersistence().GetID() }
 
 // sameKind reports whether two quantities are of the same resource. Like Mesos, it ignores the
 // container path of a volume.
@@ -206,11 +207,7 @@ func (a resourceSet) format(role string) string {
 		}
 		value := strconv.FormatFloat(float64(q.milli)/1000, 'f', -1, 64)
 		if q.ranges != nil {
-			var ranges []string
-			for _, r := range q.ranges {
-				ranges = append(ranges, strconv.FormatUint(r.Begin, 10)+"-"+strconv.FormatUint(r.End, 10))
-			}
-			value = "[" + strings.Join(ranges, ", ") + "]"
+			value = formatRanges(q.ranges)
 		}
 		parts = append(parts, kind+":"+value)
 	}
@@ -218,4 +215,13 @@ func (a resourceSet) format(role string) string {
 		return "{}"
 	}
 	return strings.Join(parts, "; ")
+}
+
+// formatRanges returns ranges as Mesos prints them, such as "[1-9, 20-29]".
+func formatRanges(ranges mesos.Ranges) string {
+	var parts []string
+	for _, r := range ranges {
+		parts = append(parts, strconv.FormatUint(r.Begin, 10)+"-"+strconv.FormatUint(r.End, 10))
+	}
+	return "[" + strings.Join(parts, ", ") + "]"
 }

@@ -35,6 +35,8 @@ jobs:
       oom: group
       disk_action: warn
       keep_logs: [migrate]
+      allow_users: [www-data]
+      behaviors: [follow_redirects]
       resources: {cpu: 0.5, ram: 1GB}
       ports: {admin: 9000}
       announce: {primary_port: http}
@@ -112,6 +114,7 @@ jobs:
       processes:
         - name: redis
           pid1: true
+          stay_up: true
           restart: always
           pre_stop: {argv: [redis-cli, save]}
           checks:

@@ -8,7 +8,7 @@
 # connect to the master with HTTPS
 #master-https: false
 
-# verify the master with the CA certificates in FILE; if unset, the certificate is not verified
+# verify the master with the CA certificates in FILE (default: those of the system)
 #master-ca-file: ""
 
 # read the Mesos principal and secret from FILE, in the format that Mesos agents use
@@ -71,8 +71,8 @@
 # multiply the Raft timeouts by N (1 to 10), for fewer needless elections on slow hosts and a slower failover
 #raft-multiplier: 1
 
-# do not upgrade the log beyond format N, so that an older release can still read it
-#max-log-format: 11
+# do not upgrade the log beyond format N, so that the last release can still read it
+#max-log-format: 12
 
 # serve the API and the web UI on ADDR
 #listen: 127.0.0.1:8081
@@ -86,7 +86,7 @@
 # answer DNS queries for names in DOMAIN
 #dns-domain: dewar.internal
 
-# read the API tokens and their roles from FILE; see "dewar cluster token"
+# read the API tokens and their roles from FILE; see "dewar cluster token"; if unset, accept only the token in the file admin-token in --dir
 #tokens: ""
 
 # accept only jobs for the cluster NAME
@@ -122,5 +122,5 @@
 # verify other nodes and observers with the CA certificates in FILE
 #ca-file: ""
 
-# accept connections from other hosts without tokens and TLS
+# accept connections from other hosts without TLS; without --tokens, also make every client an admin
 #insecure: false

@@ -1,0 +1,6 @@
+package leader
+
+import "github.com/dewarhq/dewar/test/support/needs"
+
+// test/cmd/lanes reads this declaration to decide how to run the tests of this package.
+var _ = needs.Package{NoRace: true}

@@ -1,0 +1,51 @@
+package daemon
+
+import (
+	"fmt"
+	"os"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/dewarhq/dewar/test/support/leaky"
+	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/wait"
+)
+
+var tagRE = regexp.MustCompile(`<[^>]*>`)
+
+func TestPagesAndNotificationsRevealNothing(t *testing.T) {
+	needs.Time(t)
+	me, err := user.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	t.Setenv("DEWAR_SECRETS", dir)
+	h := newHost(t)
+	h.must(os.Mkdir(filepath.Join(dir, me.Username), 0o700))
+	for i, log := range leaky.Examples(10) {
+		id := fmt.Sprint("leaky", i)
+		logPath := filepath.Join(dir, id+".log")
+		h.must(os.WriteFile(filepath.Join(dir, me.Username, id), []byte(log.Secret), 0o600))
+		h.must(os.WriteFile(logPath, []byte(log.Text), 0o600))
+		h.run(id, fmt.Sprintf(`
+notify: {command: 'cat >%[1]s.new && mv %[1]s.new %[1]s.json'}
+processes: [{name: web, cmdline: 'cat %[1]s >&2; exit 1', secrets: {PASSWORD: %[2]s}}]`, logPath, id))
+
+		var notification []byte
+		wait.Until(t, "the notification", func() bool {
+			notification, err = os.ReadFile(logPath + ".json")
+			return err == nil
+		})
+		if !strings.Contains(string(notification), "stderr") {
+			t.Errorf("the notification quotes nothing: %s", notification)
+		}
+		leaky.Check(t, "the notification", string(notification))
+		for path, want := range map[string]string{"/": id, "/tasks/" + id: "stderr of web/0", "/tasks/" + id + "/processes/web": "stderr of web/0"} {
+			leaky.Check(t, path, tagRE.ReplaceAllString(h.waitForPage(path, want), ""))
+		}
+	}
+}

@@ -1,6 +1,0 @@
-package file
-
-// Place is the earlier name of Origin.
-//
-// Deprecated: Use [Origin].
-type Place = Origin
