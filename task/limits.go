@@ -9,7 +9,7 @@ import (
 	"github.com/dewarhq/dewar/internal/text"
 )
 
-// Limits on submitted input. The "Input limits" section of docs/reference/host.md lists them all,
+// Limits on submitted input. docs/reference/limits.md lists them all,
 // from test/testdata/limits.md.
 // They do not apply to a stored job or a launched task.
 const (

@@ -43,7 +43,7 @@ func TestInputLimits(t *testing.T) {
 	if err := table.Execute(&text, nil); err != nil {
 		t.Fatal(err)
 	}
-	transcript.Section(t, "../docs/reference/host.md", "limits", text.String())
+	transcript.Section(t, "../docs/reference/limits.md", "limits", text.String())
 
 	isLimit := regexp.MustCompile(`^task(/file)?\.[mM]ax[A-Z]`)
 	for _, name := range c.topLevel {

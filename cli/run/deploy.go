@@ -27,7 +27,7 @@ background if the command is killed.
 
 The command is safe to repeat. If the task is running and unchanged, it restarts nothing,
 and only waits until the task is ready. See "What counts as a change" in
-reference/host.md in the manual.
+reference/deployments.md in the manual.
 
 The exit status is 0 if the release was accepted or the unchanged task is ready, 1 after a
 failure, 3 or 5 if another command has interfered, 100 for invalid input, and 111 after a

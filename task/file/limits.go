@@ -7,7 +7,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Limits on what this package reads. The "Input limits" section of docs/reference/host.md lists them.
+// Limits on what this package reads. docs/reference/limits.md lists them.
 const (
 	// MaxSize is the maximum size of a task or job file in bytes.
 	MaxSize = 32 << 20

@@ -199,7 +199,7 @@ func TestJobYAMLHasNoLimits(t *testing.T) {
 }
 
 func TestLimitsAreDocumented(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference/host.md")
+	manual, err := os.ReadFile("../../docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

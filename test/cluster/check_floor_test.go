@@ -9,7 +9,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-// This file checks "Instances that do not serve" (scheduler/updates.md).
+// This file checks "Instances that do not serve" (deployments.md).
 
 // lapsed returns the instances that the scheduler must know to run the version of an update without serving,
 // although it no longer watches them: they have passed, or an earlier update has given them that version.

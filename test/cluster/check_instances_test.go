@@ -76,7 +76,7 @@ func (h *history) checkInstances(j *job) {
 				h.suspect(time.Minute, "the restart has ended without replacing %s", t)
 			}
 			// "With overlap, the old task stays until the new one has passed its watch", and for a skipped
-			// instance, "Its task on a draining host keeps running" (scheduler/updates.md).
+			// instance, "Its task on a draining host keeps running" (deployments.md).
 			kept := t.Launched.Before(inst.skipped) || (isWanted && j.Each[i].Task.ID != t.ID && h.mayOverlap(j))
 			if in.config.Service && !kept && !slices.Contains(inst.versions, version(&t.Spec)) {
 				h.suspect(time.Minute, "%s runs %q, but the commands ask for one of %q", t, version(&t.Spec), inst.versions)
@@ -147,7 +147,7 @@ func (h *history) mayOverlap(j *job) bool {
 func (h *history) checkDuplicates(j *job, tasks []*Task) {
 	isUnproven := func(t *Task) bool { return h.mayBeOnWatch(j, t) || t.health().CrashLoop != "" }
 	first, last := tasks[0], tasks[len(tasks)-1]
-	// "While the new task of an update does not serve, the old revision keeps running" (scheduler/updates.md).
+	// "While the new task of an update does not serve, the old revision keeps running" (deployments.md).
 	oldWasReplaced := h.assigned[last.ID].Revision < h.assigned[first.ID].Revision
 	awaitsNewTask := isUnproven(last) || (oldWasReplaced && isUnproven(first))
 	rollingBack := j.isUpdating() && j.rolledBack() // the newest task may be waiting for its turn to stop

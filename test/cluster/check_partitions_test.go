@@ -41,7 +41,7 @@ func (h *history) checkLastKnown(j *job, t *Task, at time.Time) {
 	if !t.worksAt(at) || !t.Host.isReachable() || h.belief(t, at).worst == down || len(h.takedowns) > 0 {
 		return
 	}
-	// "The rollback then stops even the only instance that is known to serve" (scheduler/lost-hosts.md).
+	// "The rollback then stops even the only instance that is known to serve" (scheduler/availability.md).
 	// checkUpdateStatus has checked the blame.
 	if j.isUpdating() && j.rolledBack() && blamesRevision(j.update) && h.assigned[t.ID].Revision == j.update.Revision {
 		return
@@ -149,7 +149,7 @@ func (h *history) mayBlameRevision(j *job) bool {
 }
 
 // lostOnlyUpdatedHosts reports whether "a partition ends when only updated hosts have been reported lost"
-// (scheduler/lost-hosts.md): two tasks of the update were lost, while the scheduler kept its session and
+// (scheduler/availability.md): two tasks of the update were lost, while the scheduler kept its session and
 // every other task, of which at least one was running. All hosts are back.
 func (h *history) lostOnlyUpdatedHosts(j *job) bool {
 	began := j.update.Steps[0].At
@@ -182,11 +182,11 @@ func (h *history) lacksKnownInstances(j *job) bool {
 }
 
 // mostAreUnknown reports whether more instances have lost their tasks to unreachable hosts than are running.
-// "Otherwise the rollout waits, and fails after start_timeout" (scheduler/lost-hosts.md).
+// "Otherwise the rollout waits, and fails after start_timeout" (scheduler/availability.md).
 func (h *history) mostAreUnknown(j *job) bool { return h.countUnknown(j) > len(h.liveInstances(j)) }
 
 // sparesLastKnown reports whether an update cannot try its version, because "the only instance that is known
-// to serve is not stopped" (scheduler/lost-hosts.md).
+// to serve is not stopped" (scheduler/availability.md).
 func (h *history) sparesLastKnown(j *job, u *deployment) bool {
 	live := h.liveInstances(j)
 	return len(live) == 1 && !u.isTarget(h.liveTask(j.Key, live[0])) && h.countUnknown(j) > 0

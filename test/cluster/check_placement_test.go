@@ -239,7 +239,7 @@ func (h *history) checkBlame(j *job, u *deployment, t *Task) {
 }
 
 // checkLostHost checks that an instance that has lost its host and finds no other does not fail an update.
-// "If too many instances are unknown, the update waits instead of skipping them" (scheduler/updates.md).
+// "If too many instances are unknown, the update waits instead of skipping them" (deployments.md).
 func (h *history) checkLostHost(j *job, u *deployment, f v1.UpdateFailure) {
 	tasks := h.launched(j.Key, f.Instance)
 	if len(tasks) == 0 || len(h.volumes) > 0 || u.rollingBack || !h.othersTry(j, u) || u.mostUnknown[f.At.UnixNano()] || blamesRevision(j.update) {

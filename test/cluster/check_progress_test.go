@@ -44,7 +44,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		h.checkReturn(j, t)
 		return
 	}
-	yields := slices.ContainsFunc(h.active, func(other v1.Task) bool { // "It is placed after the instances in flight" (scheduler/updates.md)
+	yields := slices.ContainsFunc(h.active, func(other v1.Task) bool { // "It is placed after the instances in flight" (deployments.md)
 		waits := other.Status == v1.TaskPending || other.Status == v1.TaskThrottled
 		inFlight := (j.isUpdating() && !other.Since.Before(j.update.Steps[0].At)) || j.explainsJob(v1.CauseRestarting)
 		return other.Job == j.Key && other.ID != t.ID && waits && inFlight
@@ -189,7 +189,7 @@ func (h *history) checkProgress(j *job) {
 	stopping := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job == j.Key && t.Status == v1.TaskKilling })
 	if !j.isUpdating() && !stopping && j.explainsJob(v1.CauseRestarting) { // for a replacement, and then for the policy
 		wait := 2*attempt + deliveryTime
-		if h.lacksKnownInstances(j) { // it "waits 3 minutes longer than start_timeout" (scheduler/lost-hosts.md)
+		if h.lacksKnownInstances(j) { // it "waits 3 minutes longer than start_timeout" (scheduler/availability.md)
 			wait += 3 * time.Minute
 		}
 		h.suspect(wait, "the restart of %s neither continues nor ends since %s and launch %d", j.Key, since, len(h.tasks))
@@ -202,7 +202,7 @@ func (h *history) checkProgress(j *job) {
 }
 
 // keepsOldVersion reports whether an update of selected instances leaves an instance with another version.
-// "The update waits if no other instance can try the revision" (scheduler/updates.md).
+// "The update waits if no other instance can try the revision" (deployments.md).
 func (h *history) keepsOldVersion(j *job, instance int) bool {
 	in := h.intents[j.Key]
 	if in == nil || in.update == nil || in.update.selects(instance) {
@@ -231,7 +231,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
 		})
-		// "If too many instances are unknown, the update waits instead of skipping them" (scheduler/updates.md)
+		// "If too many instances are unknown, the update waits instead of skipping them" (deployments.md)
 		mayWait := h.lacksKnownInstances(j)
 		if drained { // that gives up the tasks there, but a revision without storage may have run elsewhere
 			mayWait = mayWait && slices.ContainsFunc(h.launched(j.Key, f.Instance), h.isUnknown)

@@ -12,7 +12,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// This file checks "A revision without capacity" (scheduler/updates.md).
+// This file checks "A revision without capacity" (deployments.md).
 
 // checkRoom checks that an update stops a working task only if its successor then fits on some host. It judges by
 // the tasks that the hosts run. changed has the tasks of the event that stops it.

@@ -250,7 +250,7 @@ func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 		h.checkLastKnown(j, t, at)
 		h.checkPolicy("a restart", j, t, at, h.policyConfig(j).SLA, 1)
 	}
-	hostless := func(i int) bool { // "continues without it" (scheduler/lost-hosts.md)
+	hostless := func(i int) bool { // "continues without it" (scheduler/availability.md)
 		return h.liveTask(j.Key, i) == nil && slices.ContainsFunc(h.launched(j.Key, i), func(other *Task) bool { return !h.lost[other.ID].IsZero() })
 	}
 	if awaited := slices.DeleteFunc(h.awaited(j), func(i int) bool { return i == t.Instance || hostless(i) }); len(awaited) >= r.batchSize {

@@ -411,7 +411,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 			h.failf("the update of %s counts %s, although its agent has dropped it", j.Key, t)
 		}
 		h.failedUpdates[t.ID] = true
-		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // see "What counts as a failure" (scheduler/updates.md)
+		exited := hasHappened(t.ended, f.At) && !t.diedWithHost() // see "What counts as a failure" (deployments.md)
 		if t.failedRuns() == 0 && !exited && !(timedOut && t.mayLookUnready(f.At)) && (!timedOut || h.isUndisturbed(t)) {
 			h.failf("the update counts %s as failed, although it works: %s", t, f.Message)
 		}
@@ -422,7 +422,7 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 	})
 	obeysPolicy := u.SLAAware || u.target.SLA != nil || u.before.config.SLA != nil
 	blocked := (len(u.target.Task.Storage) > 0 || (obeysPolicy && unwell) || h.countsUncoveredHost(j, u) || h.lacksKnownInstances(j)) && at.Sub(u.began) >= time.Duration(u.StartTimeout)
-	// "If all others fail, it counts toward max_failures" (scheduler/updates.md)
+	// "If all others fail, it counts toward max_failures" (deployments.md)
 	untried, anyPassed := 0, false
 	hasStorage := len(u.target.Task.Storage) > 0 // a skipped instance may keep its task, or get one that finds no volume
 	tried := func(t *Task) bool {
@@ -513,7 +513,7 @@ func (h *history) inheritsCapacity(t *Task, since time.Time) bool {
 }
 
 // previousFits reports whether a host has got room for the old revision of an instance. "If only the old
-// revision fits, the instance is not skipped" (scheduler/updates.md).
+// revision fits, the instance is not skipped" (deployments.md).
 func (h *history) previousFits(j *job, u *deployment, instance int) bool {
 	return slices.ContainsFunc(h.Hosts, func(host *Host) bool {
 		fits := func(c *task.Job) bool { return h.hasRoom(host, j, instance, c, (*Task).isAlive) }

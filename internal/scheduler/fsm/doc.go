@@ -51,7 +51,7 @@
 //     unreported task is unconfirmed.
 //   - Unrecorded: it runs, but the State does not have it, as after a restore.
 //
-// The table under "Terms" in docs/reference/scheduler/lost-hosts.md compares unreachable, unreported,
+// The table under "Terms" in docs/reference/scheduler/availability.md compares unreachable, unreported,
 // unconfirmed, unknown and LOST: who sets each, its timer, and what it blocks.
 //
 // Replacing tasks:
