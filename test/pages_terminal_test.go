@@ -45,8 +45,9 @@ func (s *shell) runOnTerminal(entry string) {
 	s.runLine("exec {keyboard}>&- && rm keyboard screen")
 }
 
-// detachLiveViews adds --detach to the commands that a page runs on a terminal.
+// detachLiveViews runs in the background the commands that a page runs on a terminal. A reader
+// detaches only when the view shows a ready task, so they wait for that too.
 func detachLiveViews(page string) string {
 	const start = "```console terminal\n$ dewar run "
-	return strings.ReplaceAll(page, start, start+"--detach ")
+	return strings.ReplaceAll(page, start, start+"--detach --wait ")
 }
