@@ -15,11 +15,24 @@ import (
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 
-// pages returns the Markdown files under docs/ and at the top of the repository.
+// pages returns the Markdown files under docs/ and examples/, and at the top of the repository.
 func pages(t *testing.T) []string {
 	t.Helper()
 	top := []string{"../README.md", "../CHANGELOG.md", "../CONTRIBUTING.md", "../SECURITY.md"}
-	return append(top, findMarkdown(t, "../docs")...)
+	return slices.Concat(top, findMarkdown(t, "../docs"), findMarkdown(t, "../examples"))
+}
+
+// isExamplePage reports whether a page is the README of a directory in examples/.
+func isExamplePage(path string) bool {
+	return strings.HasPrefix(path, "../examples/")
+}
+
+// pageName returns the name of a page's file or, for the README of an example, of its directory.
+func pageName(path string) string {
+	if isExamplePage(path) {
+		path = filepath.Dir(path)
+	}
+	return filepath.Base(path)
 }
 
 // findMarkdown returns the Markdown files below a directory.
@@ -61,7 +74,7 @@ func TestPackagedLinks(t *testing.T) {
 		t.Fatalf("manual.sh: %v\n%s", err, output)
 	}
 	packaged := findMarkdown(t, dir)
-	for _, name := range []string{"CHANGELOG.md", "docs/README.md"} {
+	for _, name := range []string{"CHANGELOG.md", "docs/README.md", "examples/backup/README.md"} {
 		if !slices.Contains(packaged, filepath.Join(dir, name)) {
 			t.Errorf("the packages lack %s", name)
 		}
@@ -118,13 +131,14 @@ var (
 	auroraSpelling = regexp.MustCompile(`thermos\.ports|mesos\.instance|\b(daemon: true|endpoint: /|order: \[)|dewar job create`)
 )
 
-// TestEveryExampleRuns checks that each task and job file in Start and Guides is either marked,
-// or used by a command that a test runs. It also keeps these pages in one dialect.
+// TestEveryExampleRuns checks that each task and job file in Start, Guides and examples/ is either
+// marked, or used by a command that a test runs. It also keeps these pages in one dialect.
 func TestEveryExampleRuns(t *testing.T) {
 	// The tests in test/scheduler and test/cluster run the sh blocks of these pages.
-	followed := []string{"first-cluster.md", "stateful-services.md", "environments.md"}
+	followed := []string{"first-cluster.md", "stateful-services.md", "deployments.md", "backup"}
 	for _, path := range pages(t) {
-		if dir := filepath.Base(filepath.Dir(path)); dir != "start" && dir != "guides" && path != "../README.md" {
+		dir := filepath.Base(filepath.Dir(path))
+		if dir != "start" && dir != "guides" && path != "../README.md" && !isExamplePage(path) {
 			continue
 		}
 		page := text(t, path)
@@ -132,7 +146,7 @@ func TestEveryExampleRuns(t *testing.T) {
 			t.Errorf("%s uses Aurora's spelling %q", path, spelling)
 		}
 		blocks := runnableBlock.FindAllString(page, -1)
-		if slices.Contains(followed, filepath.Base(path)) {
+		if slices.Contains(followed, pageName(path)) {
 			blocks = append(blocks, shBlock.FindAllString(page, -1)...)
 		}
 		commands := strings.Join(blocks, "\n")

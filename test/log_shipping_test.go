@@ -28,7 +28,7 @@ processes:
     cmdline: for step in 1 2 3 4; do until [ -e "go$step" ]; do sleep 0.1; done; seq -f "step $step line %g" 100 199; touch "done$step"; done
 `
 
-// TestLogShipping runs the rsyslog recipe of the Logs guide for a task of the host and one in a
+// TestLogShipping runs the recipe of examples/rsyslog for a task of the host and one in a
 // Mesos agent's directory, through a late collector, a restart of the shipper and a rotation.
 func TestLogShipping(t *testing.T) {
 	needs.Programs(t)
@@ -40,7 +40,7 @@ func TestLogShipping(t *testing.T) {
 		}
 	}
 	dir, port := t.TempDir(), strconv.Itoa(ports.Port(t))
-	_, recipe, _ := strings.Cut(text(t, "../docs/guides/logs.md"), "```text\nmodule")
+	_, recipe, _ := strings.Cut(text(t, "../examples/rsyslog/README.md"), "```text\nmodule")
 	recipe, _, _ = strings.Cut("module"+recipe, "```")
 	recipe = strings.NewReplacer("/var/lib", dir, "logs.example.com", "127.0.0.1", "2514", port).Replace(recipe)
 	shipperDir, received := t.TempDir(), filepath.Join(dir, "received")

@@ -55,12 +55,15 @@ func TestLogin(t *testing.T) {
 
 type page struct{ name, text string }
 
-// singleHostPages returns the README up to its first cluster command, the pages that have none, and
-// a page with the commands that those omit.
+// pagesEndingInCluster begin with examples for one host.
+var pagesEndingInCluster = []string{"README.md", "configuration.md"}
+
+// singleHostPages returns pagesEndingInCluster up to their first cluster command, the pages that have
+// none, and a page with the commands that those omit.
 func singleHostPages(t *testing.T) (pages []page) {
 	for _, path := range append(pagesWithTranscripts(t), "testdata/login/commands.md") {
-		p := page{name: filepath.Base(path), text: text(t, path)}
-		if path == "../README.md" {
+		p := page{name: pageName(path), text: text(t, path)}
+		if slices.Contains(pagesEndingInCluster, p.name) {
 			p.text = beforeCluster(p.text)
 		}
 		if usesCluster.MatchString(p.text) {

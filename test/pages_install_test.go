@@ -21,7 +21,7 @@ func newPageShell(t *testing.T, path string) *shell {
 	}
 	s := newEmptyShell(t, user)
 	checkout := s.enterCheckout()
-	if slices.Contains(checkoutPages, filepath.Base(path)) {
+	if slices.Contains(checkoutPages, pageName(path)) {
 		s.dir = checkout
 	} else {
 		s.getSamples(checkout)

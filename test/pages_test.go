@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -97,7 +97,7 @@ func TestPages(t *testing.T) {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			t.Run(filepath.Base(path), test)
+			t.Run(pageName(path), test)
 		})
 	}
 }
@@ -119,14 +119,14 @@ func requirePrograms(t *testing.T, page string) {
 func pagesWithTranscripts(t *testing.T) []string {
 	t.Helper()
 	paths := []string{"../README.md"}
-	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
-		if err == nil && filepath.Ext(path) == ".md" && runnableBlock.MatchString(text(t, path)) {
-			paths = append(paths, path)
+	for _, dir := range []string{"../docs", "../examples"} {
+		found := slices.DeleteFunc(findMarkdown(t, dir), func(path string) bool {
+			return !runnableBlock.MatchString(text(t, path))
+		})
+		if len(found) == 0 {
+			t.Fatalf("found no transcripts in %s", dir)
 		}
-		return err
-	})
-	if err != nil || len(paths) == 1 {
-		t.Fatalf("found no transcripts in docs: %v", err)
+		paths = append(paths, found...)
 	}
 	return paths
 }

@@ -1,4 +1,4 @@
-"""The web server of the guide "Run an application with a database and a worker".
+"""The web server of the application in README.md.
 
 Usage: web.py ADDRESS PORT
 

@@ -1,4 +1,4 @@
-"""The queue worker of the guide "Run an application with a database and a worker".
+"""The queue worker of the application in README.md.
 
 Usage: worker.py HEARTBEAT
 

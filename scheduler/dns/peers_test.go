@@ -17,9 +17,9 @@ import (
 	"github.com/dewarhq/dewar/test/support/wait"
 )
 
-// guideBlock returns the code block of the service discovery guide that contains text.
+// guideBlock returns the code block of the guide in examples/dns that contains text.
 func guideBlock(t *testing.T, text string) string {
-	guide, err := os.ReadFile("../../docs/guides/service-discovery.md")
+	guide, err := os.ReadFile("../../examples/dns/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -27,10 +28,10 @@ func checkExample(t *testing.T, path, text string) (warnings int) {
 		return 0
 	}
 	var bindings map[string]string
-	switch filepath.Base(path) { // the values of these pages have no defaults
-	case "environments.md":
+	switch name := filepath.Base(path); { // the values of these examples have no defaults
+	case name == "deployments.md" && strings.Contains(text, "{{role}}"):
 		bindings = map[string]string{"role": "notes", "environment": "prod", "instances": "3", "version": "1"}
-	case "application.md":
+	case name == "orders.md" && strings.Contains(text, "{{version}}"):
 		bindings = map[string]string{"version": "1"}
 		if strings.Contains(text, "{{sha256}}") {
 			bindings["sha256"] = strings.Repeat("a", 64)
@@ -69,9 +70,18 @@ func TestDocumentedFiles(t *testing.T) {
 		}
 		paths = append(paths, pages...)
 	}
+	recipes, err := filepath.Glob("../../examples/*/README.md")
+	if err != nil || len(recipes) == 0 {
+		t.Fatalf("found no pages in examples: %v", err)
+	}
+	paths = append(paths, recipes...)
 	yamlBlock := regexp.MustCompile("(?s)```yaml\n(.*?)```")
 	found := 0
 	for _, path := range paths {
+		name := filepath.Base(path)
+		if slices.Contains(recipes, path) {
+			name = filepath.Base(filepath.Dir(path)) + ".md"
+		}
 		for _, m := range yamlBlock.FindAllStringSubmatch(readPage(t, path), -1) {
 			example := m[1]
 			if strings.Contains(path, "/reference/") {
@@ -81,7 +91,7 @@ func TestDocumentedFiles(t *testing.T) {
 				continue
 			}
 			found++
-			if n := checkExample(t, "../../examples/"+filepath.Base(path), example); n > 0 {
+			if n := checkExample(t, "../../examples/"+name, example); n > 0 {
 				t.Errorf("%s: %d warnings for\n%s", path, n, example)
 			}
 		}

@@ -11,9 +11,14 @@ import (
 	"github.com/dewarhq/dewar/test/cluster"
 )
 
-// TestEnvironmentsGuide runs the commands of the guide on its files.
+// TestEnvironmentsGuide runs the commands of "Staging and production" on its files.
 func TestEnvironmentsGuide(t *testing.T) {
-	page := string(must(os.ReadFile("../../docs/guides/environments.md")))
+	guide := string(must(os.ReadFile("../../docs/guides/deployments.md")))
+	_, page, found := strings.Cut(guide, "\n## Staging and production\n")
+	if !found {
+		t.Fatal("the guide has no section on staging and production")
+	}
+	page, _, _ = strings.Cut(page, "\n## ")
 	run(t, cluster.Config{}, func(f fixture) {
 		write := func(name, text string) string {
 			path := filepath.Join(f.Dir, name)

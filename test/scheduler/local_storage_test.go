@@ -170,12 +170,12 @@ func TestLocalRedisKeepsItsData(t *testing.T) {
 	})
 }
 
-// TestStatefulServicesGuide runs the guide's commands to back up, restore and move a volume.
+// TestStatefulServicesGuide runs the manual's commands to back up, restore and move a volume.
 func TestStatefulServicesGuide(t *testing.T) {
 	needs.Time(t)
 	needs.Program(t, "python3")
 	t.Parallel()
-	const page, job = "guides/stateful-services.md", "/v1/jobs/www/prod/counter"
+	const job = "/v1/jobs/www/prod/counter"
 	r := startTutorial(t, t.TempDir(), "--agents", "2")
 	visit := func(want string) {
 		t.Helper()
@@ -183,17 +183,17 @@ func TestStatefulServicesGuide(t *testing.T) {
 			t.Fatalf("the counter is %q, want %q", got, want)
 		}
 	}
-	r.follow(page, "In a cluster")
+	r.follow(statefulGuide, "In a cluster")
 	visit("1")
-	r.follow(page, "Back up a job's volume")
+	r.follow(backupGuide, "Back up a job's volume")
 	visit("2")
 	visit("3")
-	r.save(page, "Restore a volume")
-	r.follow(page, "Restore a job's volume")
+	r.save(backupGuide, "Restore a volume")
+	r.follow(backupGuide, "Restore a job's volume")
 	visit("2")
 
 	r.host = r.running(job)[0].Host
-	r.follow(page, "Retire a host")
+	r.follow(backupGuide, "Retire a host")
 	visit("3")
 	if host := r.running(job)[0].Host; host == r.host {
 		t.Errorf("the instance is still on %s", host)

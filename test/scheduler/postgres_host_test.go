@@ -20,7 +20,7 @@ func TestPostgresBackupOnHost(t *testing.T) {
 	t.Parallel()
 	g := newHostGuide(t)
 	g.edits = []string{"5440", strconv.Itoa(g.hostPort), "interval: 5s", "interval: 200ms", "initdb ", "initdb --no-sync --wal-segsize 1 "}
-	g.save("guides/application.md", "Run the database")
+	g.save(ordersGuide, "Run the database")
 	g.backUpAndRestoreOnHost()
 }
 
@@ -67,10 +67,10 @@ func (g *postgresGuide) backUpAndRestoreOnHost() {
 	}
 	g.runLine(deploy)
 	g.query("create table t (n int); insert into t values (1)")
-	g.follow(statefulGuide, "Back up a volume")
+	g.follow(backupGuide, "Back up a volume")
 	g.runLine("stat -c %a db.tar.gz | grep -x 600")
 	awaitRows(1)
-	g.follow(statefulGuide, "Restore a volume")
+	g.follow(backupGuide, "Restore a volume")
 	awaitRows(1)
 
 	g.runLine("cp db.tar.gz good.tar.gz && truncate -s 100K db.tar.gz")
@@ -81,6 +81,6 @@ func (g *postgresGuide) backUpAndRestoreOnHost() {
 	awaitRows(2)
 
 	g.runLine("dewar stop db && dewar volume rm --local --yes db && mv good.tar.gz db.tar.gz")
-	g.follow(statefulGuide, "Restore a volume")
+	g.follow(backupGuide, "Restore a volume")
 	awaitRows(1)
 }

@@ -105,6 +105,8 @@ func TestPostgresGuides(t *testing.T) {
 
 const (
 	statefulGuide    = "guides/stateful-services.md"
+	backupGuide      = "../examples/backup/README.md"
+	ordersGuide      = "../examples/orders/README.md"
 	postgresJob      = "/v1/jobs/nobody/prod/db"
 	postgresPassword = "change-me"
 )
@@ -155,11 +157,11 @@ func (g *postgresGuide) checkAndAddRow() {
 }
 
 func (g *postgresGuide) backUpAndRestore() {
-	g.follow(statefulGuide, "Back up a job's volume")
+	g.follow(backupGuide, "Back up a job's volume")
 	saved := g.rows
 	g.checkAndAddRow()
-	g.save(statefulGuide, "Restore a volume")
-	g.follow(statefulGuide, "Restore a job's volume")
+	g.save(backupGuide, "Restore a volume")
+	g.follow(backupGuide, "Restore a job's volume")
 	g.rows = saved
 	g.checkAndAddRow()
 }
@@ -167,7 +169,7 @@ func (g *postgresGuide) backUpAndRestore() {
 // checkFails pastes the last block of a section, which must fail with a message.
 func (g *postgresGuide) checkFails(heading, message string) {
 	g.Helper()
-	blocks := codeBlock.FindAllStringSubmatch(g.readSection(statefulGuide, heading), -1)
+	blocks := codeBlock.FindAllStringSubmatch(g.readSection(backupGuide, heading), -1)
 	block := blocks[len(blocks)-1][3]
 	out, err := g.command(strings.ReplaceAll(block, "host1", g.host)).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), message) {
@@ -190,7 +192,7 @@ func (g *postgresGuide) move() {
 	g.runLine("sed -i.complete /image:/d maintenance.yaml")
 	g.checkFails("Retire a host", "Permission denied")
 	g.runLine("mv maintenance.yaml.complete maintenance.yaml && rm -r move")
-	g.follow(statefulGuide, "Retire a host")
+	g.follow(backupGuide, "Retire a host")
 	g.checkAndAddRow()
 	if host := g.running(postgresJob)[0].Host; host == g.host {
 		g.Errorf("the instance is still on %s", host)

@@ -94,7 +94,7 @@ func followGuide(t *testing.T) *guideHost {
 	t.Cleanup(func() { h.run(0, "cd tasks && dewar kill --now * && dewar rm *") })
 
 	server, serverErr := os.ReadFile("../../examples/server.py")
-	guide, guideErr := os.ReadFile("../../docs/guides/zero-downtime.md")
+	guide, guideErr := os.ReadFile("../../examples/zero-downtime/README.md")
 	if err := errors.Join(serverErr, guideErr); err != nil {
 		t.Fatal(err)
 	}
