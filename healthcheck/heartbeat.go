@@ -5,6 +5,8 @@ import "time"
 // Heartbeat computes the age of the latest heartbeat. It counts only time during which a
 // heartbeat could have been sent: a pause, a host suspend or a clock change does not make a
 // heartbeat older.
+//
+// Until the first heartbeat of a run, such as WATCHDOG=1, the age counts from the run's start.
 type Heartbeat struct {
 	Floor time.Time // the earliest time at which a heartbeat could have been sent
 

@@ -103,6 +103,8 @@ func CheckStorageLink(dir task.Dir, s task.Storage) error {
 
 // StoragePaths returns, by name, the paths at which the processes of a task reach its storage
 // without the links in the sandbox, which they can replace. volumePath is like VolumePath.
+//
+// If the task directory's path has a space, so may these, and commands must quote them.
 func StoragePaths(dir task.Dir, t *task.Task, volumePath func(task.Dir, task.Storage) string) map[string]string {
 	paths := make(map[string]string, len(t.Storage))
 	for _, s := range t.Storage {

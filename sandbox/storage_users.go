@@ -80,6 +80,8 @@ func findUser(users []string, user string) string {
 }
 
 // chooseMappedUser sets l.MappedUser so that the task's volumes stay usable, and updates their records.
+//
+// It fails if two volumes require different mapped users.
 func chooseMappedUser(dir task.Dir, l *task.Launch) error {
 	if mappedHostUID(dir, l) == 0 {
 		return nil
@@ -174,6 +176,12 @@ func readVolume(dir task.Dir, s task.Storage, l *task.Launch) (v volume) {
 
 // nextRecord returns the volume's record for a new task, and whether a process would lose its files if
 // the task mapped another user.
+//
+// A task-level image whose user is not root always decides. Otherwise the recorded owner stays, so
+// that a sidecar does not get its files. If that owner is gone, the first new user other than root
+// replaces it, on the assumption that the image has changed its USER. The first image's user gets
+// the files if there is no record, or if the owner is root and no other user has files. Running
+// the previous task file once restores a missing record.
 func (v volume) nextRecord(l *task.Launch) (next usersRecord, required bool) {
 	users := imageUsers(l)
 	owner := findUser(users, v.Owner)
@@ -228,6 +236,10 @@ func (v volume) directoryOwner(dir task.Dir, l *task.Launch, s task.Storage) (Us
 
 // keepsChown reports whether the directory stays with the user that a task has chosen, instead of going
 // to owner. It does if that user has files in it, and owner is root, which can enter it anyway.
+//
+// So a server that starts as root and gives the directory to its own user need not repeat that. It
+// does not apply if the storage entry has a user, if an isolated root lacks CAP_DAC_OVERRIDE, or
+// on a file system without extended attributes, where a chown cannot be recognized.
 func (v volume) keepsChown(l *task.Launch, s task.Storage, owner User) bool {
 	goesToRoot := owner.UID == 0 || (v.hostUID != 0 && isRoot(findUser(imageUsers(l), MappedUser(l))))
 	canEnter := l.Task.Isolation == nil || slices.Contains(l.Task.Isolation.CapabilitiesOf(true), "CAP_DAC_OVERRIDE")

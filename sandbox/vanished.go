@@ -70,6 +70,8 @@ func isSameIdentity(a, b string) bool {
 
 // isEmptyVolume reports whether a directory has no more than a new file system has. One that a task has
 // given to a subordinate ID of the user cannot be read, and is not new.
+//
+// So lost+found does not count as contents.
 func isEmptyVolume(path string) (bool, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_DIRECTORY, 0)
 	if errors.Is(err, fs.ErrPermission) {

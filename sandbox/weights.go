@@ -67,6 +67,8 @@ const minRemainder = 0.1
 //
 // Only the ratios matter. Where the kernel's range allows, a process without cpu and with nice 0
 // keeps the default weight, so that few weights change when a process starts or exits.
+//
+// The share of a task's only process thus has no effect.
 func ProcessWeights(taskCPU float64, requests []CPURequest) []float64 {
 	var assigned float64
 	var others int

@@ -204,6 +204,8 @@ const maxNotifyBatch = 64
 
 // extendTimeout records that a run has requested usec more microseconds. It ignores extensions
 // of less than 100 ms, so that a run cannot keep the shim busy writing its status.
+//
+// An extension never shortens an earlier one.
 func (r *run) extendTimeout(usec []byte) {
 	n, err := strconv.ParseInt(string(usec), 10, 64)
 	if err != nil || n <= 0 {

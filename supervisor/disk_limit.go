@@ -70,6 +70,8 @@ func (l *diskLimit) countsConsole() bool {
 }
 
 // extraPaths returns what counts toward the limit outside the sandbox.
+//
+// The container's stdout and stderr count at their current size, so rotating them frees space.
 func (l *diskLimit) extraPaths() []string {
 	paths := l.launch.imageUpperDirs()
 	if l.console {

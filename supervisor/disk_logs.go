@@ -6,6 +6,9 @@ import (
 )
 
 // logTrimmer returns the watcher's Reclaim function, or nil if all logs must be kept.
+//
+// Unless a quota binds the task, the newest output is kept up to a twentieth of the limit, however
+// little space the other files leave, because it is needed after an incident.
 func (l *diskLimit) logTrimmer() func(used, limit int64) (freed, remaining int64) {
 	trimmer := sandbox.LogTrimmer{Dir: l.config.Dir, Rotate: l.shim.rotateLog}
 	for _, p := range l.launch.Task.Processes {

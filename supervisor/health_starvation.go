@@ -14,6 +14,10 @@ import (
 
 // fairProber wraps a prober. It skips probes while the check is snoozed, and does not count a
 // failure against a target that was starved of memory or throttled by a CPU quota.
+//
+// Starvation excuses only a failure that took at least half of the timeout, and so not an
+// immediate status 500. A passive check, which is a file or notify check, does not wait for its
+// target, so any of its failures is excused.
 type fairProber struct {
 	healthcheck.Prober
 	snoozed    *atomic.Bool // set by a control request

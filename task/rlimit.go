@@ -20,6 +20,8 @@ type Rlimit struct {
 const Unlimited uint64 = math.MaxUint64
 
 // RlimitNames are the kernel's limits, in lower case and without RLIMIT_.
+//
+// Linux ignores rss and locks, and exempts root from nproc and memlock.
 var RlimitNames = []string{"as", "core", "cpu", "data", "fsize", "locks", "memlock", "msgqueue",
 	"nice", "nofile", "nproc", "rss", "rtprio", "rttime", "sigpending", "stack"}
 

@@ -13,6 +13,9 @@ import (
 
 // RunWithSecrets is like Run for a target whose secrets may have been replaced. If the command fails
 // with the values in c.Secrets, it is repeated with the current ones, and both outputs are returned.
+//
+// A capture runs this way. A pre_stop hook instead gets the current values first, and the original
+// ones if it fails.
 func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
 	first := r.Run(c, deadline)
 	if first.Exit <= 0 || c.Secrets == nil { // it has succeeded, or did not exit by itself
@@ -34,6 +37,10 @@ func (r *Runner) RunWithSecrets(c Command, deadline time.Time) Result {
 //
 // A rejection may use up the timeout. Failing probes therefore alternate which values they try
 // first, and a slow failure does not count until both have had their turn.
+//
+// The accepted values are not stored. After a secret was replaced twice, a new supervisor
+// therefore tries only the original and the current value, although the target may have the one in
+// between.
 func (p *prober) probeWithSecrets(deadline time.Time) healthcheck.Result {
 	halfway := deadline.Add(-time.Until(deadline) / 2)
 	if p.cmd.Secrets == nil { // the shim has not kept them

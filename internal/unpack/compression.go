@@ -18,6 +18,9 @@ import (
 const MaxWindow = 128 << 20
 
 // UnsupportedError means that an archive uses a format or a feature that cannot be unpacked.
+//
+// Those include windows above MaxWindow, the xz filters for ARM64 and RISC-V, multi-volume
+// archives, and zip files with encryption, Deflate64, LZMA or PPMd.
 type UnsupportedError struct{ feature string }
 
 func (e UnsupportedError) Error() string { return e.feature + " is not supported" }

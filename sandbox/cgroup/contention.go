@@ -32,6 +32,9 @@ func (c Contention) Since(earlier Contention) Contention {
 // Starvation takes c as the change during span and describes why the cgroup was starved, or
 // returns "" if it was not. A cgroup is starved if it exhausted a CPU quota or waited for more
 // than a quarter of span.
+//
+// The kernel counts a throttled period only when it ends, so a span below 200 ms can miss an
+// exhausted quota.
 func (c Contention) Starvation(span time.Duration) string {
 	threshold := span / 4
 	switch {

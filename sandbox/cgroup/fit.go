@@ -33,6 +33,10 @@ type Fit struct {
 // agent destroys the container. At the limit of checks/, only a command dies.
 //
 // After an error, as when the running commands already use more than the new limit, the old one stays.
+//
+// This is a best effort. It does not protect a server that grows during a command or holds much
+// kernel memory. In particular, the first probe gets its limit before the server has allocated its
+// memory.
 func (t *Tree) FitChecks() (Fit, error) {
 	dir := t.Checks().v1("memory")
 	if dir == "" {

@@ -60,6 +60,9 @@ const (
 )
 
 // ioV1 writes the rate limits and the weight.
+//
+// A process with its own io gets a cgroup with the task's rates. If the task has rates, the
+// weights of such processes count only against each other.
 func ioV1(l Limits) []setting {
 	if !l.hasIO() { // such a leaf has no cgroup here, and its processes are in the task's
 		l.TaskIORead = 0

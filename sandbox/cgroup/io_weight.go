@@ -75,6 +75,8 @@ func hasIOWeight(dir, name string, weight int) (bool, error) {
 }
 
 // weightFor converts a weight to the scale of a file. CFQ's default is 500.
+//
+// BFQ counts at most 1000.
 func weightFor(name string, weight int) int64 {
 	if weight == 0 {
 		weight = DefaultIOWeight

@@ -15,6 +15,8 @@ const NameServer6 = "fd64:6577:6172::53"
 // the host's loopback, given the host's resolv.conf: Gateway, NameServer6, or "" for none. pasta
 // forwards only to the first server of an address family. Other servers are queried directly, and
 // must not be forwarded to: old versions of pasta would change the source of all their responses.
+//
+// Only queries over UDP are forwarded.
 func DNSForwardAddress(conf string) string {
 	var first4, first6 netip.Addr
 	for line := range strings.Lines(conf) {

@@ -88,6 +88,9 @@ func findWriters(volume string, selects func(pid int) bool) (pids []int, err err
 
 // mayWrite reports whether a process has a writable descriptor or shared mapping in dir. It
 // also counts if it works in dir without reading a file there, as Redis does between two snapshots.
+//
+// A log shipper or a backup thus does not hold a volume, but a script that has changed into it
+// does.
 func mayWrite(pid int, dir string) bool {
 	isInDir := func(link string) bool {
 		target, _ := os.Readlink(link) // fails if the process has exited or belongs to another user

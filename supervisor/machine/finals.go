@@ -25,6 +25,9 @@ func (m *Machine) ResultDependsOnFinals() bool {
 
 // isAwaited reports whether the plan of a process lasts until it is retired. A final plan with only
 // ephemeral processes would otherwise be complete before any of them has started.
+//
+// Next to a final process that is not ephemeral, an ephemeral one is not awaited, and is killed
+// when the others have finished.
 func (m *Machine) isAwaited(p *process) bool {
 	return !p.def.Ephemeral || (p.def.Final && m.awaitsEphemeralFinals)
 }

@@ -17,6 +17,11 @@ import (
 // that will work in it. That is the command's user or, because root may switch to another, the owner of
 // the target in the image. A wider mode would admit the host's users, and PostgreSQL rejects it.
 // Errors are ignored, because the command may not need the directory.
+//
+// This also repairs a running task whose root has taken the directory from an image's USER by
+// accident: the next process of that image gets it back, if the volume is empty or has its files,
+// and the task file names no user. An image that starts as root and then switches users does not
+// get it back.
 func (s *stage) handOverStorage(volume *os.File, v task.Volume) {
 	info, err := volume.Stat()
 	if err != nil {

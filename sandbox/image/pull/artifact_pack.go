@@ -25,6 +25,8 @@ const sourceOpenFlags = os.O_RDONLY | syscall.O_NONBLOCK
 
 // packer turns a local artifact into the equivalent of a download: a file stays as it is, and a
 // directory becomes a tar file. An unchanged source gives the same bytes, so it is cached once.
+//
+// Each hard link becomes a separate copy, and a sparse file takes its full size.
 type packer struct {
 	limit    int64         // maximum of size; 0: no limit
 	excluded []fs.FileInfo // Dewar's own directories

@@ -104,6 +104,9 @@ func hasUnknownDigest(l *task.Launch) bool {
 }
 
 // openCache returns the cache of the task's role, or nil if it is not needed or not available.
+//
+// Without a cache, as when the image store is full or not writable, the task still gets its
+// downloads.
 func openCache(l *task.Launch, owner sandbox.User) *os.File {
 	for _, a := range l.Task.Artifacts {
 		if a.SHA256 == "" {

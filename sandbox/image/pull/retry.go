@@ -20,7 +20,8 @@ const (
 	maxConnectAttempts = 3 // for a registry that has never responded
 
 	// maxFileServerAttempts is for the server of an artifact. Unlike a registry, it is often a
-	// single process, which refuses connections while it restarts.
+	// single process, which refuses connections while it restarts. With the doubling delays, it
+	// has about 15 seconds to come back.
 	maxFileServerAttempts = 5
 )
 
@@ -84,6 +85,9 @@ func (f *failover) do(ctx context.Context, request func(*endpoint) error) error 
 
 // scheduleRetry sets the time of the next attempt after a failure. It returns the error to
 // report if there is no further attempt.
+//
+// A server's Retry-After lengthens the delay. One that lies beyond the deadline fails the request
+// at once, because waiting could not help.
 func (a *attempts) scheduleRetry(err error, deadline time.Time) error {
 	a.failures++
 	if errors.As(err, new(proxyError)) && a.isUnreachable(err) {

@@ -41,6 +41,8 @@ func isTransient(err error) bool {
 	return isDiskFull(err) || isAborted(err) || isTransient(errors.Unwrap(err))
 }
 
+// isTransientStatus reports whether a request that got a status is retried: after 408, 429 and
+// 5xx.
 func isTransientStatus(status int) bool {
 	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }
