@@ -17,6 +17,7 @@ var ownVariables = []string{
 
 // DetachedEnv returns the part of env that a process needs to manage a task after its caller has
 // gone. CI runners end a job by killing every process that has inherited one of their variables.
+// With --preserve-env, the task's own processes still get all variables, and are killed that way.
 func DetachedEnv(env []string) []string {
 	return slices.DeleteFunc(slices.Clone(env), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")

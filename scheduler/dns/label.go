@@ -19,7 +19,8 @@ const (
 // digits of its SHA-256 hash are appended, so that different names have different labels.
 func Label(name string) string { return labelWithin(name, maxLabelLength) }
 
-// portLabel returns the first label of the SRV name of a port.
+// portLabel returns the first label of the SRV name of a port. The underscore leaves one character
+// less for the name.
 func portLabel(name string) string { return "_" + labelWithin(name, maxLabelLength-1) }
 
 func labelWithin(name string, maxLength int) string {
@@ -39,7 +40,8 @@ func labelRune(r rune) rune {
 	return '-'
 }
 
-// isHashed reports whether a label ends like one that includes a hash.
+// isHashed reports whether a label ends like one that includes a hash. Such a name is converted
+// too, so that it cannot collide with a converted one.
 func isHashed(label string) bool {
 	head, hash := label[:max(0, len(label)-hashLength)], label[max(0, len(label)-hashLength):]
 	return strings.HasSuffix(head, hashSeparator) && strings.Trim(hash, "0123456789abcdef") == ""

@@ -7,8 +7,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 )
 
-// This file checks the backoff from an agent that cannot create sandboxes; see "Agents that drop tasks" in
-// scheduler/placement.md.
+// This file checks the backoff from an agent that cannot create sandboxes; see
+// leader/drops.go.
 
 // wasDropped reports whether a task, which may be nil, has got no sandbox.
 func (t *Task) wasDropped() bool {

@@ -75,8 +75,8 @@ func (h *history) checkInstances(j *job) {
 			if inst.started.Equal(in.restarted) && t.Launched.Before(in.restarted) && j.Rolling == "" && j.RestartFailure == nil {
 				h.suspect(time.Minute, "the restart has ended without replacing %s", t)
 			}
-			// "With overlap, the old task stays until the new one has passed its watch", and for a skipped
-			// instance, "Its task on a draining host keeps running" (deployments.md).
+			// With overlap, the old task "stays until the new one has passed its watch" (deployments.md).
+			// A skipped instance keeps its task on a draining host (leader/update_skips.go).
 			kept := t.Launched.Before(inst.skipped) || (isWanted && j.Each[i].Task.ID != t.ID && h.mayOverlap(j))
 			if in.config.Service && !kept && !slices.Contains(inst.versions, version(&t.Spec)) {
 				h.suspect(time.Minute, "%s runs %q, but the commands ask for one of %q", t, version(&t.Spec), inst.versions)

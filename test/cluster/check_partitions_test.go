@@ -41,7 +41,7 @@ func (h *history) checkLastKnown(j *job, t *Task, at time.Time) {
 	if !t.worksAt(at) || !t.Host.isReachable() || h.belief(t, at).worst == down || len(h.takedowns) > 0 {
 		return
 	}
-	// "The rollback then stops even the only instance that is known to serve" (scheduler/availability.md).
+	// The rollback then stops even the only instance that is known to serve (admitInBatch in package leader).
 	// checkUpdateStatus has checked the blame.
 	if j.isUpdating() && j.rolledBack() && blamesRevision(j.update) && h.assigned[t.ID].Revision == j.update.Revision {
 		return
@@ -148,8 +148,8 @@ func (h *history) mayBlameRevision(j *job) bool {
 	return len(h.takedowns)+h.incidents >= 2 || h.lostOnlyUpdatedHosts(j)
 }
 
-// lostOnlyUpdatedHosts reports whether "a partition ends when only updated hosts have been reported lost"
-// (scheduler/availability.md): two tasks of the update were lost, while the scheduler kept its session and
+// lostOnlyUpdatedHosts reports whether a partition ends when only updated hosts have been reported lost
+// (recordHostLoss in package fsm): two tasks of the update were lost, while the scheduler kept its session and
 // every other task, of which at least one was running. All hosts are back.
 func (h *history) lostOnlyUpdatedHosts(j *job) bool {
 	began := j.update.Steps[0].At
@@ -182,11 +182,11 @@ func (h *history) lacksKnownInstances(j *job) bool {
 }
 
 // mostAreUnknown reports whether more instances have lost their tasks to unreachable hosts than are running.
-// "Otherwise the rollout waits, and fails after start_timeout" (scheduler/availability.md).
+// The rollout then waits, and fails after start_timeout (leader/unknown.go).
 func (h *history) mostAreUnknown(j *job) bool { return h.countUnknown(j) > len(h.liveInstances(j)) }
 
-// sparesLastKnown reports whether an update cannot try its version, because "the only instance that is known
-// to serve is not stopped" (scheduler/availability.md).
+// sparesLastKnown reports whether an update cannot try its version, because updates "do not stop the last
+// instance that is known to serve" (scheduler/availability.md).
 func (h *history) sparesLastKnown(j *job, u *deployment) bool {
 	live := h.liveInstances(j)
 	return len(live) == 1 && !u.isTarget(h.liveTask(j.Key, live[0])) && h.countUnknown(j) > 0
@@ -202,7 +202,7 @@ func (h *history) countUnknown(j *job) int {
 		if t.Job != j.Key || h.lost[id].IsZero() || h.drained[t.Host] || h.liveTask(j.Key, t.Instance) != nil {
 			continue
 		}
-		// An instance is unknown "until the task returns or a replacement serves", even if its host has rebooted.
+		// An instance is unknown until the task returns or a replacement serves, even if its host has rebooted.
 		tasks := h.launched(j.Key, t.Instance)
 		neverReturned := h.status[id] == v1.TaskLost && len(tasks) > 0 && tasks[len(tasks)-1].ID == id
 		if neverReturned || !h.Host(t.Host).isReachable() {

@@ -181,7 +181,7 @@ func (h *history) checkAvoidance(j *job, t *Task, c *task.Job) {
 		switch {
 		case old.isAlive() || age <= latency:
 			return false
-		case h.config(j, h.assigned[old.ID].Revision).PinnedBy() != "": // such jobs "ignore their own failures" (scheduler/placement.md)
+		case h.config(j, h.assigned[old.ID].Revision).PinnedBy() != "": // such jobs ignore their own failures (recordFailure in package fsm)
 			return false
 		case h.failedUpdates[old.ID] && j.isUpdating() && !j.wasUpdatedSince(h.assigned[t.ID].Since):
 			return old.Instance == t.Instance || version(&old.Spec) == version(&t.Spec)
@@ -239,7 +239,7 @@ func (h *history) checkBlame(j *job, u *deployment, t *Task) {
 }
 
 // checkLostHost checks that an instance that has lost its host and finds no other does not fail an update.
-// "If too many instances are unknown, the update waits instead of skipping them" (deployments.md).
+// If too many instances are unknown, the update waits instead of skipping them (leader/unknown.go).
 func (h *history) checkLostHost(j *job, u *deployment, f v1.UpdateFailure) {
 	tasks := h.launched(j.Key, f.Instance)
 	if len(tasks) == 0 || len(h.volumes) > 0 || u.rollingBack || !h.othersTry(j, u) || u.mostUnknown[f.At.UnixNano()] || blamesRevision(j.update) {

@@ -44,7 +44,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 		h.checkReturn(j, t)
 		return
 	}
-	yields := slices.ContainsFunc(h.active, func(other v1.Task) bool { // "It is placed after the instances in flight" (deployments.md)
+	yields := slices.ContainsFunc(h.active, func(other v1.Task) bool { // it is placed after the instances in flight (leader/update_skips.go)
 		waits := other.Status == v1.TaskPending || other.Status == v1.TaskThrottled
 		inFlight := (j.isUpdating() && !other.Since.Before(j.update.Steps[0].At)) || j.explainsJob(v1.CauseRestarting)
 		return other.Job == j.Key && other.ID != t.ID && waits && inFlight
@@ -52,7 +52,7 @@ func (h *history) checkPending(j *job, t v1.Task, c *task.Job) {
 	if (yields && j.explains(t.Instance, v1.CauseUpdateFirst)) || j.explains(t.Instance, v1.CauseHostsLost) { // checkWhy checks the latter
 		return
 	}
-	// A task "never preempts to avoid" a host (scheduler/placement.md).
+	// A task never preempts to avoid a host (leader/avoided.go).
 	avoidsFreeHost := slices.ContainsFunc(h.Hosts, func(host *Host) bool {
 		return h.mayShun(j, host) && h.hasRoom(host, j, t.Instance, c, (*Task).isAlive)
 	})
@@ -189,7 +189,7 @@ func (h *history) checkProgress(j *job) {
 	stopping := slices.ContainsFunc(h.active, func(t v1.Task) bool { return t.Job == j.Key && t.Status == v1.TaskKilling })
 	if !j.isUpdating() && !stopping && j.explainsJob(v1.CauseRestarting) { // for a replacement, and then for the policy
 		wait := 2*attempt + deliveryTime
-		if h.lacksKnownInstances(j) { // it "waits 3 minutes longer than start_timeout" (scheduler/availability.md)
+		if h.lacksKnownInstances(j) { // it waits 3 minutes longer than start_timeout (leader/unknown.go)
 			wait += 3 * time.Minute
 		}
 		h.suspect(wait, "the restart of %s neither continues nor ends since %s and launch %d", j.Key, since, len(h.tasks))
@@ -231,7 +231,7 @@ func (h *history) checkUpdateResult(j *job, status string, at time.Time) {
 		drained := slices.ContainsFunc(h.volumes, func(v v1.Volume) bool {
 			return v.Job == j.Key && v.Instance == f.Instance && !h.drains[v.Host].At.IsZero()
 		})
-		// "If too many instances are unknown, the update waits instead of skipping them" (deployments.md)
+		// If too many instances are unknown, the update waits instead of skipping them (leader/unknown.go).
 		mayWait := h.lacksKnownInstances(j)
 		if drained { // that gives up the tasks there, but a revision without storage may have run elsewhere
 			mayWait = mayWait && slices.ContainsFunc(h.launched(j.Key, f.Instance), h.isUnknown)
@@ -360,8 +360,8 @@ func (h *history) checkBudget(j *job) {
 			if t.health().Restart.Request().State != health.RestartGranted || h.stops[t.ID] != nil {
 				return false
 			}
-			// It holds the budget "until the host of its volume is drained or away", or until "an update that
-			// replaces the task" (scheduler/availability.md). A backup lacks later grants.
+			// It holds the budget until the host of its volume is drained or away, or until an update
+			// replaces the task (UsedGrant in package fsm, mayBlockBudget in leader). A backup lacks later grants.
 			released := t.ID != j.Each[i].Task.ID || (len(t.Volumes) > 0 && !h.drainChanged[t.Host.Name].IsZero())
 			return !released && h.isSteady(t.Host, time.Since(t.Launched)) && t.Launched.After(h.forgotAt)
 		})

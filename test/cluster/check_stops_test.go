@@ -190,7 +190,7 @@ func (h *history) checkDrainStop(j *job, t *Task, at time.Time) {
 				h.failf("a drain stopped %s, which runs on every host, before %s", t, other)
 			}
 		}
-		if c.SLA == nil { // "drains obey only an explicit policy" (scheduler/availability.md)
+		if c.SLA == nil { // "a drain obeys only an explicit policy" (scheduler/availability.md)
 			return
 		}
 	} else if updateConfig(c).Overlap && len(t.Volumes) == 0 && h.belief(t, at).worst == ready && h.bestOf(j, t.Instance, at, t) == down && !j.isUpdating() {
@@ -250,7 +250,7 @@ func (h *history) checkRestartStop(j *job, t *Task, at time.Time) {
 		h.checkLastKnown(j, t, at)
 		h.checkPolicy("a restart", j, t, at, h.policyConfig(j).SLA, 1)
 	}
-	hostless := func(i int) bool { // "continues without it" (scheduler/availability.md)
+	hostless := func(i int) bool { // the rollout continues without it (leader/unknown.go)
 		return h.liveTask(j.Key, i) == nil && slices.ContainsFunc(h.launched(j.Key, i), func(other *Task) bool { return !h.lost[other.ID].IsZero() })
 	}
 	if awaited := slices.DeleteFunc(h.awaited(j), func(i int) bool { return i == t.Instance || hostless(i) }); len(awaited) >= r.batchSize {

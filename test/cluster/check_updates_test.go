@@ -119,7 +119,7 @@ func (h *history) followUpdate(j *job, in *intent, e v1.Event, judge bool) {
 			clear(u.replaced)
 		}
 	}
-	for _, t := range e.Tasks { // "They do not count as canaries" (scheduler/placement.md)
+	for _, t := range e.Tasks { // removed instances do not count as canaries (fsm/update_surplus.go)
 		isUnneeded := t.Job == j.Key && t.Message == "the instance is absent" && !u.rollingBack && !h.hasServed(j, u)
 		if isUnneeded {
 			delete(u.replaced, t.Instance)
@@ -446,8 +446,8 @@ func (h *history) checkUpdateFailure(j *job, u *deployment, at time.Time) {
 }
 
 // countsUncoveredHost reports whether the count of an sla_policy blocks an update even if all instances are
-// ready, because an eligible host has none. "The policy refers to the number of eligible hosts, including
-// drained ones", but not to "a new or returning host" (scheduler/availability.md).
+// ready, because an eligible host has none. The policy refers to the number of eligible hosts, including
+// drained ones, but not to a new or returning host (stopRule.instances in package leader).
 func (h *history) countsUncoveredHost(j *job, u *deployment) bool {
 	c := u.target
 	if u.rollingBack {

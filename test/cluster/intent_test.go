@@ -159,7 +159,7 @@ func (h *history) beginUpdate(key string, in *intent, e v1.Event, named []int) {
 			inst.versions = []string{version(&tasks[0].Spec)}
 		}
 		if j := h.jobs[key]; j != nil && len(tasks) > 0 && i < len(j.Each) && j.Each[i].Older != nil && h.mayOverlap(j) {
-			inst.allow(&task.Job{Task: tasks[0].Spec}) // "A later update also rolls back to that version" (deployments.md)
+			inst.allow(&task.Job{Task: tasks[0].Spec}) // a later update also rolls back to that version (rollbackRevision in package fsm)
 		}
 		if !inst.mustRun || i >= target.Instances || target.Everywhere { // a stopped instance returns with the job's configuration
 			inst.allow(in.config)

@@ -99,7 +99,7 @@ func (h *history) belief(t *Task, at time.Time) belief {
 			b.readySince = streak
 		}
 	}
-	if h.status[t.ID] != v1.TaskRunning && !h.isUndisturbed(t) { // "an instance counts only once the master has confirmed its task" (scheduler/availability.md)
+	if h.status[t.ID] != v1.TaskRunning && !h.isUndisturbed(t) { // see "Unconfirmed tasks" in scheduler/availability.md
 		b.worst = down
 	}
 	return b

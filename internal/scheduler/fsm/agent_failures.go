@@ -64,6 +64,9 @@ func (s *State) FailuresOn(agent string, job Key) (JobFailures, *Task) {
 // service, it raises JobFailures.Count only if there is evidence against the agent, and at most
 // once per FailureDedupWindow, because one incident can fail many tasks. For a batch job, each task
 // counts that fails within FailureDedupWindow of its start.
+//
+// A job that is pinned by instances: all, a writable host mount or storage cannot move, so it
+// ignores its own failures.
 func (ap *applier) recordFailure(inst *Instance, t *Task, agentFault bool) {
 	if ap.Format < JobFailuresFormat {
 		ap.recordFailureFormat2(inst, t, agentFault)

@@ -51,8 +51,16 @@
 //     unreported task is unconfirmed.
 //   - Unrecorded: it runs, but the State does not have it, as after a restore.
 //
-// The table under "Terms" in docs/reference/scheduler/availability.md compares unreachable, unreported,
-// unconfirmed, unknown and LOST: who sets each, its timer, and what it blocks.
+// These kinds of doubt differ in how they end, and in what they block:
+//
+//   - An unreachable task blocks its replacement until it is LOST, after the delay_secs of its
+//     partition_policy. With reschedule: false, that is never.
+//   - An unreported task does not count as serving until any report arrives, even if it is
+//     unreachable or LOST already. If it is unconfirmed, it can neither pass its watch nor be
+//     promoted as a canary, and eventually becomes unreachable (leader/unconfirmed.go).
+//   - An unknown instance has no timer. It limits what a rollout stops (leader/unknown.go).
+//   - A LOST task blocks nothing, and is active again if it is reported running. A task that is
+//     being killed is also LOST when it becomes unreachable, or has not exited after KillTimeout.
 //
 // Replacing tasks:
 //

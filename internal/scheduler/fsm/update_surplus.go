@@ -12,6 +12,8 @@ import "time"
 // thus waits for a host just as long, without stopping anything else. Only an instance that needs no
 // host is removed meanwhile (countUnneeded).
 //
+// A removed instance has not tried the revision, so it does not count as a canary.
+//
 // For example, a job runs on hosts a, b and c, and its new revision excludes c. One instance is thus surplus.
 // Host a is too full for the revision:
 //

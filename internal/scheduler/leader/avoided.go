@@ -22,6 +22,8 @@ import (
 //     failing there, or the agent has dropped one of the job's tasks (drops.go).
 //   - Excluded: no task uses it, because it is drained or shutting down.
 //
+// A task never preempts others to avoid a penalized agent.
+//
 // Shunned and excluded agents are passed in place.Need.Avoid (excludedFor), and penalties in
 // place.Need.Penalty.
 

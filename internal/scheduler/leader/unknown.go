@@ -16,6 +16,10 @@ import (
 //
 // So a rollout never counts on an unknown instance, but replaces them in batches as if they served.
 //
+// If more instances are unknown than are known to serve, the rollout waits for their hosts instead
+// of skipping them, and fails after start_timeout. If it only spares the last instance that is known
+// to serve, it waits three minutes longer.
+//
 // An unknown instance may return while nothing has killed or superseded its task, which would keep running if
 // its host came back. After that, whether the rollout or anything else has caused it, the instance counts
 // against the batch until a replacement runs.

@@ -24,6 +24,9 @@ import (
 //	2:00  0 and 1 have passed; 2 may fit into what they have freed, so the update waits (awaitSkipped)
 //	2:07  2 is still pending, and the update succeeds; 2 runs the new revision when it gets a host
 //
+// A skipped instance may still find a host, but is placed after the instances in flight. If its task
+// is on a draining host, that keeps running, unless a rollback replaces it.
+//
 // That must not hide a revision that is too large or broken. An instance is therefore not skipped
 // if the update itself took its host away. Nor does a forward update skip one in flight that would
 // fit with the previous revision but not with the new one (onlyPreviousFits). A skipped instance
