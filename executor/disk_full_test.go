@@ -95,7 +95,7 @@ func TestSessionOnFullDisk(t *testing.T) {
 		f.waitForState(id, mesos.TASK_FAILED)
 	}
 	f.setHung(true)
-	request := f.waitForRequest(0).Restart.Request()
+	request := f.waitForRequest(0).Restart.Value()
 	f.replyUntil(health.RestartReply{Request: request.ID, Unlisted: true}, "the reply is recorded", f.hasStep("deferred"))
 	f.waitForSummary("the task is unlisted", func(s health.Summary) bool { return !s.Listed })
 

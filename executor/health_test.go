@@ -81,8 +81,8 @@ func TestTerminalUpdateQuotesBothStreams(t *testing.T) {
 				t.Errorf("message = %q, want suffix %q", got, c.message)
 			}
 			s := summaryOf(end)
-			if s.LastFailure.Output != c.output {
-				t.Errorf("LastFailure.Output = %q, want %q", s.LastFailure.Output, c.output)
+			if s.LastFailure.Value().Output != c.output {
+				t.Errorf("LastFailure.Output = %q, want %q", s.LastFailure.Value().Output, c.output)
 			}
 			if s.Failures != 1 {
 				t.Errorf("Failures = %v, want 1", s.Failures)

@@ -38,11 +38,11 @@ func readCrashes(t *testing.T) (crashes []realCrash) {
 func displayedCause(t *testing.T, run machine.Run, exit string) string {
 	t.Helper()
 	failure := health.Failure{Process: "web", Exit: exit, Output: run.ErrorMessage()}
-	summary, err := health.Decode(health.Summary{LastFailure: failure}.Encode())
+	summary, err := health.Decode(health.Summary{LastFailure: failure.Handle()}.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return summary.LastFailure.QuoteOutput()
+	return summary.LastFailure.Value().QuoteOutput()
 }
 
 const (

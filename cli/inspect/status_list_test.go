@@ -15,7 +15,7 @@ func TestListKeepsCauseOnNarrowTerminal(t *testing.T) {
 	failed := func(id string, launched int64) taskview.Status {
 		return taskview.Status{
 			ID: id, Directory: id, Name: "web", Launched: time.Unix(launched, 0), State: machine.Failed, Cause: "nginx exited with status 1",
-			Summary: health.Summary{LastFailure: health.Failure{Process: "nginx", Output: `unknown directive "gzipp"`}},
+			Summary: health.Summary{LastFailure: health.Failure{Process: "nginx", Output: `unknown directive "gzipp"`}.Handle()},
 		}
 	}
 	statuses := []taskview.Status{failed("web-2", 2), failed("web-1", 1)}

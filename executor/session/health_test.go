@@ -53,10 +53,10 @@ func TestSessionUpdatesHaveSummary(t *testing.T) {
 	g.play("kill t1")
 	g.report(ready) // sent before the supervisor learned of the kill
 	g.play("wait 10s")
-	g.checkLastUpdate(t, mesos.TASK_KILLING, health.Summary{Stopping: true, Problem: health.Problem{Kind: health.TaskStopping}, Reason: "the task is being stopped", Restarts: 1, Failures: 1})
+	g.checkLastUpdate(t, mesos.TASK_KILLING, health.Summary{Stopping: true, Problem: health.Problem{Kind: health.TaskStopping}.Handle(), Reason: "the task is being stopped", Restarts: 1, Failures: 1})
 
 	g.play("shim-lost")
-	g.checkLastUpdate(t, mesos.TASK_LOST, health.Summary{HostFault: true, Problem: health.Problem{Kind: health.TaskEnded}, Reason: "the task has ended", Restarts: 1, Failures: 1})
+	g.checkLastUpdate(t, mesos.TASK_LOST, health.Summary{HostFault: true, Problem: health.Problem{Kind: health.TaskEnded}.Handle(), Reason: "the task has ended", Restarts: 1, Failures: 1})
 }
 
 func TestPlainCommandHasNoSummary(t *testing.T) {
@@ -78,7 +78,7 @@ func TestFailedPullReportsHostFault(t *testing.T) {
 		g := newFixture()
 		g.play("started,subscribed,launch t1,pull-started")
 		g.step(PullFailed{Message: "No image.", HostFault: hostFault})
-		g.checkLastUpdate(t, mesos.TASK_FAILED, health.Summary{Problem: health.Problem{Kind: health.TaskEnded}, Reason: "the task has ended", HostFault: hostFault})
+		g.checkLastUpdate(t, mesos.TASK_FAILED, health.Summary{Problem: health.Problem{Kind: health.TaskEnded}.Handle(), Reason: "the task has ended", HostFault: hostFault})
 	}
 }
 

@@ -19,7 +19,7 @@ func refineReason(m *machine.Machine, summary *health.Summary) {
 	case len(m.Unkillable) > 0:
 		summary.SetProblem(health.Problem{Kind: health.Unkillable}, describeUnkillable(m.Unkillable))
 		summary.Cause = health.CauseUnkillable
-	case summary.Stopping || summary.Restart.Request().Waiting():
+	case summary.Stopping || summary.Restart.Value().Waiting():
 	case m.DiskFull():
 		probe, result := findProbeProblem(m, m.Health().Problem())
 		summary.SetProblem(health.Problem{Kind: health.DiskFull}, "")
@@ -28,7 +28,7 @@ func refineReason(m *machine.Machine, summary *health.Summary) {
 		}
 		summary.Cause = health.CauseOther
 	case summary.Cause == health.CauseCheck:
-		if probe, result := findProbeProblem(m, summary.Problem); probe.Kind != "" {
+		if probe, result := findProbeProblem(m, summary.Problem.Value()); probe.Kind != "" {
 			summary.SetProblem(probe, result)
 		}
 	}

@@ -48,9 +48,11 @@ func Status(m *machine.Machine, summary health.Summary, req *taskinfo.Request) m
 		addLabel(&s, health.ShutdownLabel, "true")
 	}
 	if !req.Plain {
-		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &summary.LastFailure.Exit, &summary.LastFailure.Output, &summary.LastFailure.StopReason} {
+		failure := summary.LastFailure.Value()
+		for _, field := range []*string{&summary.Reason, &summary.CrashLoop, &failure.Exit, &failure.Output, &failure.StopReason} {
 			*field = text.RedactURLs(*field)
 		}
+		summary.LastFailure = failure.Handle()
 		addLabel(&s, health.Label, summary.Encode())
 	}
 	if len(req.Storage) > 0 {

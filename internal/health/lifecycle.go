@@ -32,8 +32,8 @@ func (s Summary) Ended(hostFault bool) Summary {
 // down keeps the history of a task that is out of service and restarts no process. That
 // includes a grant that the task has used, but not a request that is waiting.
 func (s Summary) down(kind ProblemKind) Summary {
-	if s.Restart.Request().Waiting() {
-		s.Restart = RestartHandle{}
+	if s.Restart.Value().Waiting() {
+		s.Restart = Handle[RestartRequest]{}
 	}
 	next := Summary{Restarts: s.Restarts, Failures: s.Failures, LastFailure: s.LastFailure, Restart: s.Restart}
 	next.SetProblem(Problem{Kind: kind}, "")

@@ -52,7 +52,7 @@ type Summary struct {
 	Cause Cause `json:"cause,omitempty" since:"6"`
 
 	// Problem is why the task is not Ready. Earlier releases did not set it, so read it with Why.
-	Problem Problem `json:"problem,omitzero" since:"12"`
+	Problem Handle[Problem] `json:"problem,omitzero" since:"12"`
 
 	// Reason is the text of Problem, in one line. The executor may add details, such as the output
 	// of a check. Only those may change merely because time passes.
@@ -76,41 +76,43 @@ type Summary struct {
 	CrashLoop string `json:"crash_loop,omitempty"`
 
 	// LastFailure is the most recent failure of a non-ephemeral process, or the zero value.
-	LastFailure Failure `json:"last_failure,omitzero"`
+	LastFailure Handle[Failure] `json:"last_failure,omitzero"`
 
 	// Restart is the task's request under a restart budget, or the zero value.
-	Restart RestartHandle `json:"restart,omitzero" since:"3"`
+	Restart Handle[RestartRequest] `json:"restart,omitzero" since:"3"`
 }
 
 // SetProblem makes p the reason why the task is not ready. detail may be empty.
 func (s *Summary) SetProblem(p Problem, detail string) {
-	s.Problem = p
+	s.Problem = p.Handle()
 	s.Reason = p.Describe(detail)
 }
 
 // Why returns the summary's problem, also if an earlier release has written it.
 func (s Summary) Why() Problem {
-	if s.Problem.Kind == "" {
+	if s.Problem.Value().Kind == "" {
 		return convertReason(s.Reason)
 	}
-	return s.Problem
+	return s.Problem.Value()
 }
 
 // Fails reports whether the problem is an unhealthy check that has an action. process is empty for the
 // task-level check.
 func (s Summary) Fails(process, check string) bool {
-	if s.Problem.Kind == "" {
+	if s.Problem.Value().Kind == "" {
 		return oldReasonFails(s.Reason, process, check)
 	}
-	return s.Problem == Problem{Kind: CheckUnhealthy, Process: process, Check: check}
+	return s.Problem.Value() == Problem{Kind: CheckUnhealthy, Process: process, Check: check}
 }
 
 // ForLastRelease returns s without the fields that the log format of the last release lacks.
 func (s Summary) ForLastRelease() Summary {
-	s.Problem = Problem{}
+	failure := s.LastFailure.Value()
+	failure.StoppedBy = ""
+	failure.StopReason = ""
+	s.LastFailure = failure.Handle()
+	s.Problem = Handle[Problem]{}
 	s.FailingCheck = ""
-	s.LastFailure.StoppedBy = ""
-	s.LastFailure.StopReason = ""
 	return s
 }
 
@@ -141,16 +143,20 @@ func Decode(value string) (Summary, error) {
 
 // bounded returns s with every text field as valid UTF-8 of at most maxTextBytes.
 func (s Summary) bounded() Summary {
-	request := s.Restart.Request()
+	problem := s.Problem.Value()
+	failure := s.LastFailure.Value()
+	request := s.Restart.Value()
 	fields := []*string{
-		(*string)(&s.Problem.Kind), &s.Problem.Process, &s.Problem.Check, &s.Problem.Awaited,
+		(*string)(&problem.Kind), &problem.Process, &problem.Check, &problem.Awaited,
 		&s.Reason, &s.FailingCheck, &s.CrashLoop,
-		&s.LastFailure.Process, &s.LastFailure.Exit, &s.LastFailure.Output, (*string)(&s.LastFailure.StoppedBy), &s.LastFailure.StopReason,
+		&failure.Process, &failure.Exit, &failure.Output, (*string)(&failure.StoppedBy), &failure.StopReason,
 		&request.Process, &request.Check,
 	}
 	for _, field := range fields {
 		*field = truncate(*field)
 	}
+	s.Problem = problem.Handle()
+	s.LastFailure = failure.Handle()
 	s.Restart = request.Handle()
 	return s
 }

@@ -11,7 +11,7 @@ func TestWireFormat(t *testing.T) {
 		`"last_failure":{"process":"shipper","exit":"exited with status 1","output":"no route"}}`
 	want := Summary{
 		Listed: true, Reason: "shipper is in a crash loop", Restarts: 2, Failures: 3, CrashLoop: "shipper",
-		LastFailure: Failure{Process: "shipper", Exit: "exited with status 1", Output: "no route"},
+		LastFailure: Failure{Process: "shipper", Exit: "exited with status 1", Output: "no route"}.Handle(),
 	}
 	if got := want.Encode(); got != wire {
 		t.Errorf("Encode() = %s, want %s", got, wire)
@@ -37,11 +37,11 @@ func TestDecodeRejectsInvalidInput(t *testing.T) {
 }
 
 func TestLongTextIsTruncatedBetweenCharacters(t *testing.T) {
-	got, err := Decode(Summary{LastFailure: Failure{Output: strings.Repeat("€", maxEncodedBytes)}}.Encode())
+	got, err := Decode(Summary{LastFailure: Failure{Output: strings.Repeat("€", maxEncodedBytes)}.Handle()}.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if output := got.LastFailure.Output; output != strings.Repeat("€", maxTextBytes/utf8.RuneLen('€')) {
+	if output := got.LastFailure.Value().Output; output != strings.Repeat("€", maxTextBytes/utf8.RuneLen('€')) {
 		t.Errorf("got %d bytes of output: %q", len(output), output)
 	}
 }

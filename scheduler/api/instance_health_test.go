@@ -64,7 +64,7 @@ func newMixedService(t *testing.T) *fixture {
 		f.reportHealth(i, fsm.TaskRunning, readySummary)
 	}
 	f.reportHealth(1, fsm.TaskRunning, health.Summary{Listed: true, Reason: "ship is not running"})
-	f.reportHealth(2, fsm.TaskRunning, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 4, Failures: 5, LastFailure: appFailure})
+	f.reportHealth(2, fsm.TaskRunning, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 4, Failures: 5, LastFailure: appFailure.Handle()})
 	return f
 }
 
@@ -98,7 +98,7 @@ func TestHealthOfRunningInstances(t *testing.T) {
 func TestHealthOfReplacedTasks(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	failed := health.Summary{Restarts: 2, Failures: 3, LastFailure: appFailure}
+	failed := health.Summary{Restarts: 2, Failures: 3, LastFailure: appFailure.Handle()}
 	f.reportHealth(0, fsm.TaskFailed, failed)
 	if h, causes := f.jobStatus().Health, f.causes("")[0]; *h != (v1.JobHealth{Restarts: 3}) || causes[0] != appFailureText {
 		t.Errorf("after one failure: got %+v, %q; want 3 restarts and the failure", h, causes)
@@ -121,7 +121,7 @@ func TestHealthOfReplacedTasks(t *testing.T) {
 func TestWhyIgnoresOldFailure(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
-	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "check app/readiness is failing", Restarts: 1, Failures: 1, LastFailure: appFailure})
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "check app/readiness is failing", Restarts: 1, Failures: 1, LastFailure: appFailure.Handle()})
 	causes := f.causes("")[0]
 	if len(causes) != 2 || !strings.Contains(causes[0], "check app/readiness is failing") || causes[1] != "last failure: "+appFailureText+"; 1 restart so far" {
 		t.Errorf("unexpected causes: %q", causes)
@@ -198,7 +198,7 @@ func TestWhyFollowsCauseNotWording(t *testing.T) {
 		{"any wording", health.CauseLastFailure, true},
 		{"storage app is in use", health.CauseOther, false},
 	} {
-		f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: c.reason, Cause: c.cause, Failures: 1, LastFailure: appFailure})
+		f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: c.reason, Cause: c.cause, Failures: 1, LastFailure: appFailure.Handle()})
 		if causes := f.causes("")[0]; (causes[0] == appFailureText) != c.failureFirst {
 			t.Errorf("%s: unexpected causes: %q", c.reason, causes)
 		}

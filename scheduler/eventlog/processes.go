@@ -73,7 +73,7 @@ func (f *follower) handleHealth(e *store.AppliedEvent, r *fsm.Reported) {
 		f.emitTask(record, count)
 		return
 	}
-	cause := describeFailure(r.Health.LastFailure)
+	cause := describeFailure(r.Health.LastFailure.Value())
 	record.detail = cause + "; " + failures + " so far"
 	f.emitTask(record, slog.String("cause", cause), count)
 }

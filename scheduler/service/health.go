@@ -32,7 +32,7 @@ func InstanceHealth(s *fsm.State, slot fsm.Slot, now time.Time) v1.InstanceHealt
 			continue
 		}
 		h.Restarts += t.Health.Restarts
-		if failure := t.Health.LastFailure; h.LastFailure == nil && failure.Process != "" {
+		if failure := t.Health.LastFailure.Value(); h.LastFailure == nil && failure.Process != "" {
 			rule, reason := failure.Stop()
 			h.LastFailure = &v1.ProcessFailure{
 				Task: t.ID, Process: failure.Process, Exit: failure.Exit, Output: failure.Output, StoppedBy: string(rule), StopReason: reason,

@@ -145,7 +145,7 @@ func instanceCause(s *fsm.State, slot fsm.Slot) string {
 	step := ExplainingStep(t)
 	message := cmp.Or(step.Message, step.Reason)
 	if t.WaitsForRestart() {
-		message = "check " + t.Health.Restart.Request().Check + " fails; waiting to restart"
+		message = "check " + t.Health.Restart.Value().Check + " fails; waiting to restart"
 	}
 	instance := v1.Instance{Health: new(InstanceHealth(s, slot, time.Now())), Task: &v1.Task{Message: message}}
 	return instance.Explain()

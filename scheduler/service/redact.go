@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -72,7 +73,9 @@ func (r *redactor) redactValue(v reflect.Value, parent string, f field) (out ref
 			out.Elem().Set(elem)
 		}
 	case reflect.Struct:
-		if r.keep == nil || !r.keep(v) {
+		if v.Type() == reflect.TypeFor[health.Handle[health.Failure]]() {
+			out = r.redactFailure(v.Interface().(health.Handle[health.Failure]), f.name)
+		} else if r.keep == nil || !r.keep(v) {
 			out = r.redactStruct(v, f.name)
 		}
 	case reflect.Slice:
@@ -127,6 +130,14 @@ func (r *redactor) redactStruct(v reflect.Value, name string) (out reflect.Value
 			}
 			out.Field(f.index).Set(redacted)
 		}
+	}
+	return out
+}
+
+// redactFailure is redactStruct for a failure behind a handle. The values of other handles quote no output.
+func (r *redactor) redactFailure(handle health.Handle[health.Failure], name string) (out reflect.Value) {
+	if redacted := r.redactStruct(reflect.ValueOf(handle.Value()), name); redacted.IsValid() {
+		out = reflect.ValueOf(redacted.Interface().(health.Failure).Handle())
 	}
 	return out
 }

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -30,4 +32,14 @@ func TestEveryTextFieldIsClassified(t *testing.T) {
 		}
 	}
 	visit("Job", reflect.TypeFor[task.Job](), "")
+}
+
+// An event has the summary as the executor has sent it, and reflection cannot see into its handles.
+func TestLastFailureIsRedacted(t *testing.T) {
+	failure := health.Failure{Process: "web", Output: "cannot reach postgres://ada:hunter2@db/shop"}
+	got, changed := redact(newRedactor(), health.Summary{LastFailure: failure.Handle()})
+	failure.Output = text.RedactURLs(failure.Output)
+	if !changed || got.LastFailure.Value() != failure {
+		t.Errorf("redact() = %s, %v; want the output %q", got.Encode(), changed, failure.Output)
+	}
 }

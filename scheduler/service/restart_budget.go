@@ -31,7 +31,7 @@ func RestartBudget(s *fsm.State, j *fsm.Job) *v1.RestartBudget {
 }
 
 func convertRequest(t *fsm.Task, state string) v1.HealthRestart {
-	request := t.Health.Restart.Request()
+	request := t.Health.Restart.Value()
 	return v1.HealthRestart{Instance: t.Instance, Task: t.ID, State: state, Since: t.Restart.Wait.Since, Process: request.Process, Check: request.Check, Listed: t.Listed()}
 }
 

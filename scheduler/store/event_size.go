@@ -7,6 +7,9 @@ import "reflect"
 func (e *AppliedEvent) approximateSize() int {
 	const taskSize, stepSize = 300, 80
 	size := referencedSize(reflect.ValueOf(&e.Event)) + referencedSize(reflect.ValueOf(e.Changes))
+	if r := e.Event.Reported; r != nil && r.Health != nil {
+		size += referencedSize(reflect.ValueOf(r.Health.LastFailure.Value()))
+	}
 	for _, t := range e.Tasks {
 		size += taskSize + len(t.ID) + len(t.KillReason) + stepSize*len(t.Ports)
 		for i := range t.Events {

@@ -15,7 +15,7 @@ func TestBrowserSearchesWhatRowsShow(t *testing.T) {
 	f := newRunningFixture(t, service.Loop{})
 	f.create("www/prod/report", `cron_schedule: "0 4 * * *"`)
 	f.reportHealth(2, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 3, Failures: 4,
-		LastFailure: health.Failure{Process: "app", Exit: "exited with status 1"}})
+		LastFailure: health.Failure{Process: "app", Exit: "exited with status 1"}.Handle()})
 	tab := browser.New(t).Open(f.url)
 	for search, want := range map[string]string{"crash loop": "web", "service": "web", "cron": "report"} {
 		tab.Navigate(f.url)

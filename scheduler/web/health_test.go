@@ -22,7 +22,7 @@ func TestPagesShowHealth(t *testing.T) {
 	f.do("", "/?search=pending", nil).expect(200, "No matching jobs")
 
 	f.reportHealth(2, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", Restarts: 17, Failures: 18,
-		LastFailure: health.Failure{Process: "app", Exit: "exited with status 1", Output: "<b>no route"}})
+		LastFailure: health.Failure{Process: "app", Exit: "exited with status 1", Output: "<b>no route"}.Handle()})
 	const cause = `app exited with status 1: "<b>no route"`
 	f.do("", "/", nil).expect(200, "FAILING", `title="2: crash loop"`, "crash loop: "+cause).expectAbsent("<b>no route")
 	f.do("", webJob, nil).expect(200, cause, `id="instances"`, ">web/2<", "CRASH LOOP", ">17<", ">web/1<", "DEGRADED", ">web/0<", "RUNNING")

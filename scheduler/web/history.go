@@ -182,10 +182,10 @@ func eventsOf(applied *store.AppliedEvent) iter.Seq[event] {
 
 // eventNote explains the state of a task; a crash loop, by its last failure.
 func eventNote(t *fsm.Task) string {
-	if service.TaskState(t) != service.StateCrashLoop || t.Health.LastFailure.Process == "" {
+	if service.TaskState(t) != service.StateCrashLoop || t.Health.LastFailure.Value().Process == "" {
 		return service.ExplainingStep(t).Message
 	}
-	return t.Health.LastFailure.DescribeWithOutput()
+	return t.Health.LastFailure.Value().DescribeWithOutput()
 }
 
 // describeRequest describes an event that a user can cause. It reports false for other events.

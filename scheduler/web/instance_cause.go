@@ -181,10 +181,10 @@ func withoutMesosReason(sentence string, t *fsm.Task) string {
 // ownFailure describes the last failure of a process in a task, or returns "". It also does so if the task
 // has failed, because its final message then has the cause, which need not be that process.
 func ownFailure(t *fsm.Task) string {
-	if t.Health == nil || t.Health.LastFailure.Process == "" || t.Status == fsm.TaskFailed {
+	if t.Health == nil || t.Health.LastFailure.Value().Process == "" || t.Status == fsm.TaskFailed {
 		return ""
 	}
-	return t.Health.LastFailure.DescribeWithOutput()
+	return t.Health.LastFailure.Value().DescribeWithOutput()
 }
 
 // splitConsequence separates the message of a task that has ended from what the scheduler has made of it.

@@ -75,7 +75,7 @@ func TestHealthyInstanceHasNoBanner(t *testing.T) {
 
 // Whatever ends a service's tasks is the cause of its crash loop, even if no process has failed.
 func TestBannerLeadsWithEndOfPreviousTask(t *testing.T) {
-	earlierFailure := &health.Summary{Failures: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"}}
+	earlierFailure := &health.Summary{Failures: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"}.Handle()}
 	for want, report := range map[string]fsm.Reported{
 		"Artifact https://xxxxx@repo/a.tgz failed: 404": {Status: fsm.TaskFailed, Message: "Artifact https://u:pw@repo/a.tgz failed: 404", Reason: "REASON_CONTAINER_LAUNCH_FAILED"},
 		"Image shop:9 not found":                        {Status: fsm.TaskFailed, Message: "Image shop:9 not found"},
@@ -153,10 +153,10 @@ func TestBannerFollowsHang(t *testing.T) {
 	stopReason := "check web/up is unhealthy: 3 consecutive failures; last probe: " + timeout
 	oldCrash := health.Failure{Process: "web", Exit: "exited with status 3"}
 	stopping := fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Message: "Check web/up is failing: " + timeout,
-		Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseLastFailure, Restarts: 1, LastFailure: oldCrash}}
+		Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseLastFailure, Restarts: 1, LastFailure: oldCrash.Handle()}}
 	restarted := func(reason string) fsm.Reported {
 		return fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: reason, Cause: health.CauseCheck, Restarts: 2,
-			LastFailure: health.Failure{Process: "web", Exit: "exited with status 0: " + stopReason}}}
+			LastFailure: health.Failure{Process: "web", Exit: "exited with status 0: " + stopReason}.Handle()}}
 	}
 	unready := fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Health: &health.Summary{Reason: "check web/db is failing: 503", Cause: health.CauseCheck}}
 	unhealthy := taskview.Overview{Checks: []taskview.CheckOverview{
@@ -259,7 +259,7 @@ func TestBannerNamesCheckBehindReadyTimeout(t *testing.T) {
 	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/db", Verdict: "unhealthy", Outcome: "fail", Brief: "fail in 1ms", Reason: "no route"}}})
 	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{
 		Reason: "web is in a crash loop", Cause: health.CauseLastFailure, CrashLoop: "web", Restarts: 5,
-		LastFailure: health.Failure{Process: "web", Exit: "was killed by SIGTERM: not healthy within 10m"},
+		LastFailure: health.Failure{Process: "web", Exit: "was killed by SIGTERM: not healthy within 10m"}.Handle(),
 	}})
 	f.do("deploy", shopPage, nil).expectBanner("check web/db is failing: no route", "web was not healthy within 10m", "crash loop: 5 restarts").expectCount("no route", 1)
 	f.do("read", shopPage, nil).expectBanner("check web/db is failing", "web was not healthy within 10m", "crash loop").expectCount("no route", 0)
@@ -270,7 +270,7 @@ func TestBannerLeadsWithCurrentFailure(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")
 	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Ready: new(false), Health: &health.Summary{
-		Reason: "check web/db is failing: status 503", Cause: health.CauseCheck, Restarts: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"},
+		Reason: "check web/db is failing: status 503", Cause: health.CauseCheck, Restarts: 1, LastFailure: health.Failure{Process: "web", Exit: "exited with status 3"}.Handle(),
 	}})
 	f.observe(taskview.Overview{Checks: []taskview.CheckOverview{{Name: "web/up", Verdict: "healthy", Outcome: "fail", Brief: "fail in 1ms", Reason: "status 5"}}})
 	f.do("deploy", shopPage, nil).expectBanner("check web/db is failing: status 503", "last failure: web exited with status 3").expect(200, "fail in 1ms: status 5<")

@@ -158,7 +158,7 @@ func tasksTable(head string, tasks []*fsm.Task, first func(*fsm.Task) web.Cell) 
 // statusMessage explains a task's status.
 func statusMessage(t *fsm.Task) string {
 	if t.WaitsForRestart() {
-		return sanitize("check " + t.Health.Restart.Request().Check + " fails; waiting to restart since " + formatTime(t.Restart.Wait.Since))
+		return sanitize("check " + t.Health.Restart.Value().Check + " fails; waiting to restart since " + formatTime(t.Restart.Wait.Since))
 	}
 	step := service.ExplainingStep(t)
 	return sanitize(cmp.Or(jobs.Message(step.Message), enumWords(step.Reason)))

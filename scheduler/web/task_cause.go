@@ -62,7 +62,7 @@ func (e taskExplainer) explainStop() []string {
 		if p.Name == process && p.StopReason != "" {
 			return []string{reason + ": " + p.StopReason}
 		}
-		hasNoRetries := p.Name == e.task.Health.LastFailure.Process && p.State == string(machine.RunFailed)
+		hasNoRetries := p.Name == e.task.Health.LastFailure.Value().Process && p.State == string(machine.RunFailed)
 		if hasNoRetries && e.task.Health.Stopping {
 			return []string{ownFailure(e.task), reason}
 		}
@@ -129,8 +129,8 @@ func (e taskExplainer) findReadyTimeout(cause string) (process string) {
 		}
 	}
 	if h := e.task.Health; h != nil {
-		if rule, reason := h.LastFailure.Stop(); rule == health.StoppedByReadyTimeout && strings.Contains(cause, reason) {
-			return h.LastFailure.Process
+		if rule, reason := h.LastFailure.Value().Stop(); rule == health.StoppedByReadyTimeout && strings.Contains(cause, reason) {
+			return h.LastFailure.Value().Process
 		}
 	}
 	return ""
@@ -154,7 +154,7 @@ func (e taskExplainer) withReason(sentence string, c taskview.CheckOverview) str
 // not passed a check since.
 func (e taskExplainer) awaitsCheckAfterRestart() bool {
 	problem := e.task.Health.Why()
-	if problem.Check == "" || problem.Process == "" || problem.Process != e.task.Health.LastFailure.Process {
+	if problem.Check == "" || problem.Process == "" || problem.Process != e.task.Health.LastFailure.Value().Process {
 		return false
 	}
 	return problem.Kind == health.CheckPending || e.findCheck(problem.CheckName()).Verdict == taskview.Verdict(judge.Starting)

@@ -24,7 +24,7 @@ func (s *simulator) summary() health.Summary { return s.m.Health().At(s.now) }
 func (s *simulator) printRequest() {
 	summary := s.summary()
 	request := "no request"
-	if r := summary.Restart.Request(); r.ID != 0 {
+	if r := summary.Restart.Value(); r.ID != 0 {
 		request = fmt.Sprintf("request %d for %s is %s", r.ID, CheckID{r.Process, r.Check}, r.State)
 	}
 	s.printf("  %s; ready %t, listed %t", request, summary.Ready, summary.Listed)
@@ -33,7 +33,7 @@ func (s *simulator) printRequest() {
 // reply handles the command restart-reply. The default ID is the current one.
 func (s *simulator) reply(w commandLine) {
 	s.deliver(health.RestartReply{
-		Request:       uint64(w.int("id", int(s.summary().Restart.Request().ID))),
+		Request:       uint64(w.int("id", int(s.summary().Restart.Value().ID))),
 		GrantUntilAge: time.Duration(w.duration("grant", 0)),
 		Unlisted:      w.has("unlisted"),
 		Note:          w.options["note"],
@@ -98,7 +98,7 @@ func (w *budgetWorld) do(line string) {
 // verify checks the last event. delivered is its reply, if it had one.
 func (w *budgetWorld) verify(delivered *sentReply) {
 	before, summary := w.last, w.summary()
-	r := summary.Restart.Request()
+	r := summary.Restart.Value()
 	w.last = r
 	if r.ID != 0 && r.ID != before.ID {
 		if r.ID <= w.highest || !r.Waiting() {

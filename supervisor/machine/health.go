@@ -72,7 +72,7 @@ func (h Health) At(boot int64) health.Summary {
 	s.Ready = h.mayBecomeReady && boot >= h.readyAt
 	s.Listed = h.mayBecomeReady && boot >= h.listedAt
 	if s.Ready {
-		s.Problem = health.Problem{}
+		s.Problem = health.Handle[health.Problem]{}
 		s.Reason = ""
 		s.Cause = health.NoCause
 	}
@@ -162,7 +162,7 @@ func (m *Machine) Health() Health {
 // setProblem makes p the reason why the task is not ready, and classifies it. detail may be empty.
 func (h *Health) setProblem(p health.Problem, detail string) {
 	h.summary.SetProblem(p, detail)
-	switch failed := h.summary.LastFailure.Process; {
+	switch failed := h.summary.LastFailure.Value().Process; {
 	case p.Check != "":
 		h.summary.Cause = health.CauseCheck
 	case failed != "" && (failed == p.Process || failed == p.Awaited):
@@ -173,7 +173,7 @@ func (h *Health) setProblem(p health.Problem, detail string) {
 }
 
 // Problem returns why the task is not ready until it becomes so, regardless of any crash loop.
-func (h Health) Problem() health.Problem { return h.summary.Problem }
+func (h Health) Problem() health.Problem { return h.summary.Problem.Value() }
 
 // readiness combines the conditions of all processes and of the task-level check. It returns the
 // one that is met last, which determines when the task is ready, and the boot time from which the

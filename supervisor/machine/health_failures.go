@@ -22,11 +22,11 @@ const earlyFailureUptime = int64(60 * time.Second)
 // counts each failed run that another run has followed. Failures counts each failed run, but for a
 // one-shot process only those that left it without retries.
 func (m *Machine) failureSummary() health.Summary {
-	s := health.Summary{LastFailure: m.LastFailure}
+	s := health.Summary{LastFailure: m.LastFailure.Handle()}
 	for i := range m.procs {
 		p := &m.procs[i]
 		if p.exitedAtOnce(p.lastEnded()) && p.inCrashLoop() { // the loop needs a cause, but no run has failed
-			s.LastFailure = health.Failure{Process: p.def.Name, Exit: health.ProcessExitsAtOnce.Text()}
+			s.LastFailure = health.Failure{Process: p.def.Name, Exit: health.ProcessExitsAtOnce.Text()}.Handle()
 		}
 		if p.failedRuns == 0 || !p.required() {
 			continue

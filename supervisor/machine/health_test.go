@@ -363,7 +363,7 @@ func TestLastFailure(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		if got := replayHealth(t, s).LastFailure; got != want {
+		if got := replayHealth(t, s).LastFailure.Value(); got != want {
 			t.Errorf("%s: got %+v, want %+v", when, got, want)
 		}
 	}

@@ -32,7 +32,7 @@ func rewordPayload(t *rapid.T, payload []byte) []byte {
 // conclusions returns what programs conclude from a machine, in upper case.
 func conclusions(t *rapid.T, m *Machine, at Instant) string {
 	summary := m.Health().At(at.Boot)
-	stopRule, _ := summary.LastFailure.Stop()
+	stopRule, _ := summary.LastFailure.Value().Stop()
 	data, err := json.Marshal([]any{m.State(), m.Decide(at), m.FailureRule(), m.Rule(), summary, summary.Why(), stopRule})
 	if err != nil {
 		t.Fatal(err)

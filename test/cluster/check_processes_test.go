@@ -160,7 +160,7 @@ func (h *history) checkSignals(t *Task) {
 			continue
 		}
 		permitted := slices.ContainsFunc(t.reports, func(r *report) bool {
-			state := r.health.Restart.Request().State
+			state := r.health.Restart.Value().State
 			return state == health.RestartGranted || (state == health.RestartTimedOut && !h.isUndisturbed(t))
 		})
 		const toleratedFailures = 10 * time.Second // two intervals

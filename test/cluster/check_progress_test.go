@@ -324,7 +324,7 @@ func (h *history) checkHealing(j *job) {
 			if p := t.executor.processes["web"]; p != nil && p.isHung() && len(t.Spec.Processes[0].Checks) > 0 && h.stops[t.ID] == nil {
 				hung = append(hung, t)
 			}
-			request := t.health().Restart.Request()
+			request := t.health().Restart.Value()
 			recovered = recovered || (t.Host.isReachable() && t.ID == j.Each[i].Task.ID && (t.level() > down || request.Waiting()))
 		}
 		_, stranded := h.strandedFor(j.Key, i, h.policyConfig(j))
@@ -357,7 +357,7 @@ func (h *history) checkBudget(j *job) {
 	holders := 0
 	for _, i := range j.wanted() {
 		holds := slices.ContainsFunc(h.running(j.Key, i), func(t *Task) bool {
-			if t.health().Restart.Request().State != health.RestartGranted || h.stops[t.ID] != nil {
+			if t.health().Restart.Value().State != health.RestartGranted || h.stops[t.ID] != nil {
 				return false
 			}
 			// It holds the budget until the host of its volume is drained or away, or until an update
@@ -386,9 +386,9 @@ func (h *history) checkListing(j *job) {
 		}
 		t := tasks[0]
 		switch web := t.runAt("web", time.Now()); {
-		case !t.health().Restart.Request().Waiting() && t.level() > down:
+		case !t.health().Restart.Value().Waiting() && t.level() > down:
 			others++
-		case t.health().Restart.Request().Waiting() && t.actualLevel(time.Now()) > down && t.reached(degraded, web.started.Add(reportDelay)):
+		case t.health().Restart.Value().Waiting() && t.actualLevel(time.Now()) > down && t.reached(degraded, web.started.Add(reportDelay)):
 			waiting = append(waiting, t)
 		}
 	}

@@ -129,12 +129,12 @@ func (h *history) isDispensable(j *job, in *intent, t *Task, e v1.Event) bool {
 // the executor reports only later. "Waiting instances leave service discovery if at least half of the job's
 // instances would still be listed" (scheduler/availability.md).
 func (h *history) mayUnlist(j *job, t *Task, at time.Time) bool {
-	if !t.health().Restart.Request().Waiting() {
+	if !t.health().Restart.Value().Waiting() {
 		return false
 	}
 	listed := map[int]bool{}
 	for _, other := range h.tasks {
-		if other.Job == j.Key && h.belief(other, at).best > down && !other.health().Restart.Request().Waiting() {
+		if other.Job == j.Key && h.belief(other, at).best > down && !other.health().Restart.Value().Waiting() {
 			listed[other.Instance] = true
 		}
 	}
@@ -389,7 +389,7 @@ func (h *history) mayBeUnlistedForRestart(j *job, t *Task, at time.Time) bool {
 	waits := false
 	for _, r := range t.reports {
 		if !r.at.After(at) {
-			waits = r.health.Restart.Request().Waiting()
+			waits = r.health.Restart.Value().Waiting()
 		}
 	}
 	others := slices.DeleteFunc(j.wanted(), func(i int) bool { return i == t.Instance || h.bestOf(j, i, at, t) == down })

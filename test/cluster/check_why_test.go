@@ -80,7 +80,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		return true
 	}
 	failed := slices.ContainsFunc(h.launched(j.Key, newest.Instance), func(t *Task) bool {
-		return t.health().LastFailure.Process != "" || (!t.isAlive() && t.latest.GetState() != mesos.TASK_KILLED)
+		return t.health().LastFailure.Value().Process != "" || (!t.isAlive() && t.latest.GetState() != mesos.TASK_KILLED)
 	})
 	switch code {
 	case v1.CauseReady:
@@ -123,7 +123,7 @@ func (h *history) isTrue(code string, j *job, newest *v1.Task, c *task.Job) bool
 		tasks := h.alive(j.Key, newest.Instance)
 		return len(tasks) > 1 || (len(tasks) == 1 && tasks[0] != t) || j.isUpdating() || h.mayBeOnWatch(j, t)
 	case v1.CauseBudgetWaiting:
-		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Request().Waiting() })
+		return slices.ContainsFunc(h.alive(j.Key, newest.Instance), func(t *Task) bool { return t.health().Restart.Value().Waiting() })
 	case v1.CauseBudgetHeld:
 		return t == nil || t.level() == down || len(h.alive(j.Key, newest.Instance)) > 1
 	case v1.CausePreemptionSuspended: // there is no other framework

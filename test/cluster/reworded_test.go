@@ -22,9 +22,11 @@ func rewordStatus(s *mesos.TaskStatus) {
 	for _, label := range s.GetLabels().GetLabels() {
 		if label.Key == health.Label {
 			summary := must(health.Decode(label.GetValue()))
-			for _, sentence := range []*string{&summary.Reason, &summary.LastFailure.Exit, &summary.LastFailure.StopReason} {
+			failure := summary.LastFailure.Value()
+			for _, sentence := range []*string{&summary.Reason, &failure.Exit, &failure.StopReason} {
 				*sentence = strings.ToUpper(*sentence)
 			}
+			summary.LastFailure = failure.Handle()
 			label.Value = new(summary.Encode())
 		}
 		labels = append(labels, label)

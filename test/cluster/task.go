@@ -196,7 +196,7 @@ func (t *Task) update(status mesos.TaskStatus) {
 	t.reports = append(t.reports, r)
 	t.unacknowledged = append(t.unacknowledged, r)
 	h.cluster.changes++
-	h.cluster.logLocked("%s: %s is %s ready=%v listed=%v %s %s", h.Name, t.ID, state, r.health.Ready, r.health.Listed, r.health.Reason, r.health.Restart.Request().State)
+	h.cluster.logLocked("%s: %s is %s ready=%v listed=%v %s %s", h.Name, t.ID, state, r.health.Ready, r.health.Listed, r.health.Reason, r.health.Restart.Value().State)
 	if len(t.unacknowledged) == 1 {
 		t.forward()
 	}

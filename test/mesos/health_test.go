@@ -53,7 +53,7 @@ func TestSummaryFollowsCrashLoop(t *testing.T) {
 
 	looping := f.waitForSummary("web", "a crash loop", func(s health.Summary) bool { return s.CrashLoop == "app" })
 	failure := health.Failure{Process: "app", Exit: "exited with status 3", Output: "cannot read app.toml"}
-	if looping.Ready || looping.Listed || looping.LastFailure != failure {
+	if looping.Ready || looping.Listed || looping.LastFailure.Value() != failure {
 		t.Errorf("summary during the crash loop = %+v, want not ready, not listed and the last failure", looping)
 	}
 	for _, pid := range f.supervisors() {
@@ -62,7 +62,7 @@ func TestSummaryFollowsCrashLoop(t *testing.T) {
 		}
 	}
 	got := f.waitForSummary("web", "readiness", func(s health.Summary) bool { return s.Ready })
-	if want := (health.Summary{Ready: true, Listed: true, Restarts: 4, Failures: 4, LastFailure: failure}); got != want {
+	if want := (health.Summary{Ready: true, Listed: true, Restarts: 4, Failures: 4, LastFailure: failure.Handle()}); got != want {
 		t.Errorf("summary after the crash loop = %+v, want %+v", got, want)
 	}
 

@@ -111,8 +111,8 @@ func (c *healthCase) expectCrashLoop(got bool) error {
 func (c *healthCase) expectSummary(s health.Summary) error {
 	err := errors.Join(expect("ready", s.Ready, c.want.ready), expect("listed", s.Listed, c.want.listed),
 		expect("stopping", s.Stopping && !c.want.failed, c.want == stopping),
-		expect("a failure", s.LastFailure.Process == c.victim, c.want.failed),
-		expectText(fmt.Sprint(s.LastFailure), c.cause()...))
+		expect("a failure", s.LastFailure.Value().Process == c.victim, c.want.failed),
+		expectText(fmt.Sprint(s.LastFailure.Value()), c.cause()...))
 	if c.failsTask {
 		return err
 	}

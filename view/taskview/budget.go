@@ -11,10 +11,10 @@ import (
 
 // RestartWait returns a short note if the task is waiting for permission to restart, or "".
 func (s Status) RestartWait(now time.Time) string {
-	if !s.Summary.Restart.Request().Waiting() {
+	if !s.Summary.Restart.Value().Waiting() {
 		return ""
 	}
-	return fmt.Sprintf("waiting %s for the restart budget", format.Duration(max(0, now.Sub(time.Unix(0, s.Summary.Restart.Request().Since)))))
+	return fmt.Sprintf("waiting %s for the restart budget", format.Duration(max(0, now.Sub(time.Unix(0, s.Summary.Restart.Value().Since)))))
 }
 
 // formatPermission formats a step of a request under a restart budget. A repeated reply is shown

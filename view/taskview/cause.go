@@ -43,7 +43,7 @@ func Cause(v *taskdir.View) string {
 // LastOutput returns the quoted output of the task's most recent failure if a cause describes that run, and
 // otherwise "".
 func LastOutput(v *taskdir.View, cause string) string {
-	last := v.Summary().LastFailure
+	last := v.Summary().LastFailure.Value()
 	for i := range v.State.Processes {
 		p := &v.State.Processes[i]
 		if run := LastExitedRun(p); p.Name == last.Process && run != nil && cause == DescribeRun(v, p.Name, run) {

@@ -52,7 +52,7 @@ func (s Status) Row(now time.Time) []string {
 // Note returns the last cell of a task's row, which begins with what is wrong with the task.
 func (s Status) Note(now time.Time) string {
 	if s.State.IsTerminal() {
-		if last := s.Summary.LastFailure; s.State == machine.Failed && strings.HasPrefix(s.Cause, last.Process+" ") {
+		if last := s.Summary.LastFailure.Value(); s.State == machine.Failed && strings.HasPrefix(s.Cause, last.Process+" ") {
 			return s.Cause + outputSuffix(last)
 		}
 		return s.Cause

@@ -59,7 +59,7 @@ func (s Status) summaryRows() format.Table {
 		ready += " (still listed)"
 	}
 	rows := format.Table{{"ready", ready}}
-	last := s.Summary.LastFailure
+	last := s.Summary.LastFailure.Value()
 	stillFailing := slices.ContainsFunc(s.Failing, func(f FailingProcess) bool { return f.Process == last.Process })
 	if last.Process != "" && !stillFailing { // otherwise it is shown first, as the cause
 		rows = append(rows, []string{"last failure", text.Printable(DescribeFailure(last))})
@@ -74,7 +74,7 @@ func DescribeFailure(f health.Failure) string {
 
 // lastOutput returns the outputSuffix of a process if it had the task's most recent failure.
 func (s Status) lastOutput(process string) string {
-	if f := s.Summary.LastFailure; f.Process == process {
+	if f := s.Summary.LastFailure.Value(); f.Process == process {
 		return outputSuffix(f)
 	}
 	return ""

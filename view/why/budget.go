@@ -14,7 +14,7 @@ func (x *explainer) explainRestartBudget(process string) {
 		return
 	}
 	x.add("budget", p.Describe(x.now.Boot))
-	if l := x.view.Launch; l != nil && x.view.Summary().Restart.Request().Waiting() {
+	if l := x.view.Launch; l != nil && x.view.Summary().Restart.Value().Waiting() {
 		x.addDetail("fix", fmt.Sprintf(`run "dewar job why %[1]s" to see all instances, or "dewar job restart %[1]s/%[2]d" to restart now`, l.Job, l.Instance))
 	}
 }

@@ -184,7 +184,7 @@ func (x *explainer) explainActiveNotes() {
 // lastFailedProcess names the process that failed last or, if that was killed because another one
 // ran out of memory, the other one.
 func (x *explainer) lastFailedProcess() string {
-	name := x.view.Summary().LastFailure.Process
+	name := x.view.Summary().LastFailure.Value().Process
 	if p := x.process(name); p != nil {
 		if run := taskview.LastExitedRun(p); run != nil && run.OOM != nil && x.process(run.OOM.Victim) != nil {
 			return run.OOM.Victim

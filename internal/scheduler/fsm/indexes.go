@@ -225,7 +225,7 @@ func (s *State) hasNoFailures(inst *Instance, t *Task) bool {
 	if ancestor := s.Tasks[t.Ancestor]; ancestor != nil && !inst.PrecedesStart(ancestor) {
 		return false
 	}
-	if t.Health != nil && (t.Health.Restarts > 0 || t.Health.LastFailure.Process != "") {
+	if t.Health != nil && (t.Health.Restarts > 0 || t.Health.LastFailure.Value().Process != "") {
 		return false
 	}
 	return !t.CrashLooping() && t.Events[0].Status != TaskThrottled

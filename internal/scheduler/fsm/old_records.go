@@ -39,7 +39,7 @@ func (t *Task) partitionTimedOut() bool {
 
 // ListForcedStops describes the processes of a KILLED task that did not exit in time.
 func (t *Task) ListForcedStops() []string {
-	hasValues := t.Health != nil && t.Health.Problem.Kind != ""
+	hasValues := t.Health != nil && t.Health.Problem.Value().Kind != ""
 	if hasValues || t.Status != TaskKilled || len(t.Events) == 0 {
 		return t.ForcedStops
 	}

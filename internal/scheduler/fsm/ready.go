@@ -185,7 +185,7 @@ func unreadyReason(t *Task, r *Reported) (reason, check string) {
 	if checkFails && r.Message != "" && t.Health.CrashLoop == "" {
 		return r.Message, t.Health.FailingCheck
 	}
-	return cmp.Or(t.Health.Reason, "no reason was reported"), t.Health.Problem.CheckName()
+	return cmp.Or(t.Health.Reason, "no reason was reported"), t.Health.Problem.Value().CheckName()
 }
 
 // refreshHealth stores t, a copy of old whose health has changed but whose status has not. It also

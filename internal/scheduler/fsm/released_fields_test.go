@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/internal/since"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 
@@ -60,6 +61,10 @@ func storedFieldFormats(t *testing.T) map[string]int {
 		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 			walk(typ.Elem(), inherited)
 		case reflect.Struct:
+			if wrapper, ok := reflect.Zero(typ).Interface().(since.Wrapper); ok {
+				walk(reflect.TypeOf(wrapper.Unwrap()), inherited)
+				return
+			}
 			for f := range typ.Fields() {
 				key, options, _ := strings.Cut(f.Tag.Get("json"), ",")
 				if key == "-" || (!f.IsExported() && !f.Anonymous) {

@@ -79,7 +79,7 @@ func (t *Task) RestartRequest() health.RestartRequest {
 	if t.Health == nil {
 		return health.RestartRequest{}
 	}
-	return t.Health.Restart.Request()
+	return t.Health.Restart.Value()
 }
 
 // WaitsForRestart reports whether a task is waiting for permission to restart, and can be

@@ -37,7 +37,7 @@ func withProblem(e Event) (copied Event) {
 	must(err)
 	must(UnmarshalStrict(data, &copied))
 	if r := copied.Reported; r != nil && r.Health != nil && !r.Health.Ready {
-		r.Health.Problem = cmp.Or(r.Health.Why(), health.Problem{Kind: health.ProcessStarting})
+		r.Health.Problem = cmp.Or(r.Health.Why(), health.Problem{Kind: health.ProcessStarting}).Handle()
 		r.Health.Reason = strings.ToUpper(r.Health.Reason)
 	}
 	return copied

@@ -107,7 +107,7 @@ func (c *Config) HasChecks() bool {
 
 // DescribeLastFailure returns the last process failure in the summary of a task.
 func DescribeLastFailure(t *Task) string {
-	failure := t.Health.LastFailure
+	failure := t.Health.LastFailure.Value()
 	switch {
 	case failure.Process == "":
 		return "a process failed"

@@ -261,15 +261,15 @@ func (w *budgetWorld) checkGrantUse(x *budgetExecutor, reply sentReply) {
 
 // restartBegan records that an executor is stopping its process because of the check.
 func (w *budgetWorld) restartBegan(x *budgetExecutor) {
-	state := x.summary().Restart.Request().State
+	state := x.summary().Restart.Value().State
 	if state != health.RestartGranted && state != health.RestartTimedOut {
-		w.Fatalf("%s restarts with the request %+v", x.id, x.summary().Restart.Request())
+		w.Fatalf("%s restarts with the request %+v", x.id, x.summary().Restart.Value())
 	}
 	if w.s.Tasks[x.id].KillReason != "" { // a user has replaced it
 		return
 	}
 	r := cmp.Or(w.restarts[x.instance], &observedRestart{})
-	if request := x.summary().Restart.Request(); r.executor != x || r.request != request {
+	if request := x.summary().Restart.Value(); r.executor != x || r.request != request {
 		r.executor, r.request, r.unreported = x, request, 0
 	}
 	w.restarts[x.instance] = r

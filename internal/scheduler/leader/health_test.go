@@ -18,12 +18,12 @@ func (h *harness) healthReport(name string, words []string) *fsm.Reported {
 	s.Failures = parseInt(option(words, "failures", "0"))
 	s.Restart = restartRequestOf(words).Handle()
 	if s.Failures > 0 {
-		s.LastFailure = health.Failure{Process: "p", Exit: "exited with status 1", Output: "no such table"}
+		s.LastFailure = health.Failure{Process: "p", Exit: "exited with status 1", Output: "no such table"}.Handle()
 	}
 	if !s.Ready {
 		s.Reason = "process p is not running"
 	}
-	if fsm.IsRestarting(s.Restart.Request()) && !s.Listed && !s.Stopping {
+	if fsm.IsRestarting(s.Restart.Value()) && !s.Listed && !s.Stopping {
 		s.Reason = "check db is failing"
 	}
 	if has("crash-loop") {

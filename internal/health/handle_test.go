@@ -2,36 +2,27 @@ package health
 
 import (
 	"reflect"
-	"slices"
 	"testing"
+
+	"github.com/dewarhq/dewar/internal/since"
 )
 
-// The scheduler keeps a summary for every task, and most jobs have no restart budget.
+// The scheduler keeps a summary for every task, and most tasks are healthy.
 func TestSummarySize(t *testing.T) {
-	const maxBytes = 224
+	const maxBytes = 112
 	if size := reflect.TypeFor[Summary]().Size(); size > maxBytes {
 		t.Errorf("a Summary has %d bytes, want at most %d", size, maxBytes)
 	}
 }
 
-func TestRestartRequestHasNoVersionedFields(t *testing.T) {
-	request := reflect.TypeFor[RestartRequest]()
-	for i := range request.NumField() {
-		if f := request.Field(i); f.Tag.Get("since") != "" {
-			t.Errorf("the since tag of %s has no effect behind a RestartHandle", f.Name)
-		}
+func TestFieldBehindHandleRequiresItsFormat(t *testing.T) {
+	failure := Failure{Process: "web", Exit: "exited with status 0", StoppedBy: StoppedByCheck}
+	s := Summary{LastFailure: failure.Handle()}
+	if field, format := since.NewestField(s); field != "stopped_by" || format != 12 {
+		t.Errorf("NewestField() = %s, %d; want stopped_by, 12", field, format)
 	}
-}
-
-// The scheduler's tests of its log format do not see the fields behind a RestartHandle.
-func TestRestartRequestFields(t *testing.T) {
-	want := []string{"id", "state", "process,omitempty", "check", "since", "unlisted,omitempty"}
-	var got []string
-	for field := range reflect.TypeFor[RestartRequest]().Fields() {
-		got = append(got, field.Tag.Get("json"))
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got the fields %q, want %q; an older scheduler would drop a new field, so keep it out of older log formats first", got, want)
+	if field, format := since.NewestField(s.ForLastRelease()); format != 1 {
+		t.Errorf("the summary for the last release has %s, which requires format %d", field, format)
 	}
 }
 
