@@ -37,8 +37,7 @@ func TestTutorial(t *testing.T) {
 	r.checkGreetings("version 3")
 	r.follow("guides/deployments.md", "See which version is running", "Revert a deployment")
 	r.checkGreetings("version 2")
-	r.follow("operations/draining.md", "Drain a host")
-	r.follow("operations/high-availability.md", "Back up and restore")
+	r.follow("operations/high-availability.md", "Drain a host", "Back up and restore")
 	r.waitFor("the restored service", func() bool {
 		return r.command("dewar job status www/prod/web | grep '3 of 3 ready'").Run() == nil
 	})

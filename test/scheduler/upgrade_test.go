@@ -142,12 +142,12 @@ func (c *upgradeCluster) upgradeAndReturn(releasedStatus int) {
 	if err != nil {
 		c.Fatal(err)
 	}
-	limit := regexp.MustCompile(`Environment=(\w+=\d+)`).FindSubmatch(page)
-	if limit == nil {
+	variable := regexp.MustCompile(`Environment=(\w+)=FORMAT`).FindSubmatch(page)
+	if variable == nil {
 		c.Fatal("the page sets no environment variable")
 	}
 	for i, n := range c.nodes {
-		n.wrapper = []string{"env", string(limit[1])}
+		n.wrapper = []string{"env", fmt.Sprintf("%s=%d", variable[1], fsm.LastReleaseFormat)}
 		restartAs(n, tree)
 		c.checkWorks()
 		if i == 1 {
