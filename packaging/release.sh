@@ -9,6 +9,7 @@ version_of() { echo "$1" | sed 's/^v//; s/-/~/'; }
 : "${COMMIT:=$(git rev-parse HEAD)}" "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
 
 # A commit without a tag sorts before the release that the tree names, and after earlier commits.
+# Its package is named like 1.2.3~gitDATE.COMMIT.
 # If that release or a later one has a tag already, the commit sorts after the tag.
 if [ -z "${VERSION:-}" ]; then
 	tag=$(tags --points-at=HEAD | head -n 1)

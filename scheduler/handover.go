@@ -16,6 +16,9 @@ const (
 // handOverIfCutOff transfers the leadership once this node stays cut off from a master that
 // another node reaches. It returns after that attempt, which ends the term, or when ctx is done.
 //
+// That takes about 20 seconds, after up to 45 in which the session notices a silent connection. The
+// successor must have disk space. While the masters fail over, no node reaches one, so the leader stays.
+//
 // A missing session is not sufficient. If the master rejects the subscription, it would also
 // reject the next leader's, and the leadership would go around forever.
 func (s *Scheduler) handOverIfCutOff(ctx context.Context) {

@@ -200,7 +200,8 @@ func (o *gcOptions) removeMesosLeftovers(ctx context.Context) error {
 }
 
 // removeNotifyDir removes the directory of notify sockets that the shim of a killed container has left. No
-// other shim can use it later, because a container is never resumed.
+// other shim can use it later, because a container is never resumed. Like the container's cgroups, the
+// sockets are found through its sandbox, and so only until the agent has removed that.
 func (o *gcOptions) removeNotifyDir(dir task.Dir) {
 	v, err := taskdir.Read(dir)
 	if err != nil || !v.Finished() || v.Shim != 0 {

@@ -25,6 +25,10 @@ var errNotServerOnly = errors.New("would let this host impersonate a scheduler; 
 
 // defects returns the result of each check of a certificate, always in the same order. The
 // caller prefixes an error with the certificate's name.
+//
+// Each check prevents failing handshakes. The certificate must be valid now, and allow serverAuth.
+// A scheduler with a CA file also needs clientAuth, and one with peers needs the host of that address,
+// and a signature of the CA (see checkRenewal).
 func (n Needs) defects(c *x509.Certificate, now time.Time) []error {
 	var validity, server, client, host error
 	switch {

@@ -34,6 +34,7 @@ func ParseComment(comment string) ([]string, error) {
 
 // CheckRoles returns an error unless a token can be limited to roles. A job runs as the user that
 // its role names, so a role that is known to control the host or the cluster would be no limit.
+// Those are root, the scheduler's user dewar, and numbers, which select any user by ID.
 func CheckRoles(roles []string) error {
 	if len(roles) == 0 {
 		return errors.New("at least one job role is required")

@@ -50,7 +50,9 @@ func (c *call) rejectCrossOrigin() error {
 	return nil
 }
 
-// rejectRebinding rejects an unauthenticated request that may be a DNS rebinding attack.
+// rejectRebinding rejects an unauthenticated request that may be a DNS rebinding attack: one to a
+// loopback listener whose Host is neither localhost nor an IP address. Routes that require no role, such as
+// /health and /leader, skip this check, because proxies and Prometheus use their own names.
 func (c *call) rejectRebinding() error {
 	if !c.principal.Authenticated && mtls.IsLoopback(c.config.Listen) && !web.OwnHost(c.r.Host) {
 		return statusErrorf(http.StatusMisdirectedRequest, "Host", "invalid Host header %.100q: expected localhost or an IP address", c.r.Host)

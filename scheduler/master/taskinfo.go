@@ -73,7 +73,8 @@ func (s *session) executorInfo(l leader.Launched, framework string, resources []
 }
 
 // shutdownGrace returns how long an agent waits for an executor that it shuts down. The agent's
-// own default is 5 seconds, which few tasks can stop in.
+// own default is 5 seconds, which few tasks can stop in. The result overrides the agent's
+// --executor_shutdown_grace_period: it is 90 seconds, or finalization_wait plus 30 if that is longer.
 func shutdownGrace(t *task.Task) time.Duration {
 	const (
 		minStopTime = time.Minute // the executor's default grace period for a kill

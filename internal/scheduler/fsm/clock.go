@@ -9,6 +9,9 @@ import (
 // Deadlines are absolute times from the leader's clock. If that clock was far ahead and is
 // corrected, or the next leader's is behind, every deadline would be late by the difference. Apply
 // detects such a step from the time of an event, so all nodes correct the State in the same way.
+//
+// A step forward cannot be told from time that has passed, so running timeouts and watches then end early
+// or start over. After a step back, they end late by at most their own duration plus maxClockLag.
 
 // maxClockLag bounds how late timers fire when the clock steps backward. After a smaller step,
 // the State keeps its time and timers are delayed by the step. After a larger one, the State's
