@@ -20,6 +20,9 @@ import (
 // If a task with private users runs for an ordinary user, one user of its images is mapped to that
 // user, also on disk. Mapping another one hands it the files of the first, and hides the files that it
 // has written under its own ID. Users of images have the form "uid:gid".
+//
+// The mapping follows the volume's record, so that editing a task's images requires no recursive
+// chown.
 
 const imageRoot = "0:0"
 

@@ -54,6 +54,10 @@ type runLog struct {
 //
 // The newest file of a log is only rotated, and cut by the next call. That gives the programs that
 // follow it time to move on to the new file.
+//
+// Changing a file in place would make its readers lose or repeat lines, and punching holes would not
+// leave plain text. The copy must fit the limit, so most of a large file goes at once, and a burst can
+// exceed the limit for two measurements.
 func (t *LogTrimmer) Trim(used, limit int64) (freed, remaining int64, err error) {
 	logs, before := t.findLogs()
 	remaining = min(before, used) // the logs may have grown since the measurement

@@ -81,6 +81,9 @@ func (s *shim) expireSupervisor(now int64) {
 // checkSupervisorSuspended limits how long a signal can suspend the supervisor. It is called for
 // SIGCHLD, which the kernel also sends when a child stops or continues. A supervisor that is merely
 // slow, or frozen with its host, is not stopped in that sense.
+//
+// The supervisor sends no heartbeat, which would use CPU in an idle task, and mistake a starved or
+// paused host for a hang. A deadlock is therefore not detected.
 func (s *shim) checkSupervisorSuspended() {
 	p := &s.supervisor
 	if p.pid == 0 {

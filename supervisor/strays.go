@@ -35,6 +35,10 @@ import (
 //
 // None of this is recorded, so a new supervisor may repeat a signal. For tasks without cgroups, see
 // strays_clear.go.
+//
+// No rule suits every daemon, because the supervisor cannot see whether a script's trap has told its
+// daemon to stop. If it has not, a slow daemon needs the signal at once; if it has, the signal
+// interrupts the shutdown. Signaling all daemons last would kill a slow one while it saves.
 
 // strayPollInterval applies only during a stop. Cgroup v1 does not report that a cgroup is empty.
 const strayPollInterval = 50 * time.Millisecond

@@ -20,6 +20,11 @@ const (
 
 // TestLogin runs Dewar as its users do on one host: with systemd and cgroup v2, through sshd, PAM
 // and logind. Root and an ordinary user each follow the single-host pages.
+//
+// A command that acts on a task must appear on one of those pages or in testdata/login/commands.md. To
+// run one page:
+//
+//	DEWAR_LANE=install go test ./test -run TestLogin/root/logs.md
 func TestLogin(t *testing.T) {
 	if os.Getenv(loginGuestEnv) == "" {
 		needs.Lane(t, "install")

@@ -1,5 +1,5 @@
 # Runs the parts of make ci as root, and the quick tests with the newest Go.
-# This workflow has never run on GitHub; see docs/contributing/testing.md.
+# This workflow has never run on GitHub. After a change, check it with actionlint.
 name: test
 
 on:

@@ -18,6 +18,10 @@ import (
 
 // PopulateSandbox installs the artifacts and files of a task that has not started yet. A stop
 // signal makes it return an error, so that the caller can remove what was downloaded.
+//
+// That happens before task.json exists, which is the commit point: a crash repeats the installation,
+// and nothing is rewritten under a running process. The Mesos fetcher is not used, because it verifies
+// no checksum, and a host without Mesos lacks it.
 func (p *Puller) PopulateSandbox(ctx context.Context, dir task.Dir, l task.Launch) error {
 	if len(l.Task.Artifacts) > 0 {
 		ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)

@@ -170,6 +170,8 @@ func (l *JobLoader) LoadPinned(ctx context.Context, path string, keys []string) 
 // PinImages pins each image in a registry to the current digest of its tag, as the scheduler
 // requires. Jobs with the same tag get the same digest. It also rejects a job whose images would keep
 // their data outside its storage.
+//
+// The client does this so that the scheduler holds no registry credentials.
 func (l *JobLoader) PinImages(ctx context.Context, loaded []*task.Job) (err error) {
 	digests := map[string]string{}
 	puller := &images.Puller{IO: l.Files.IO, Getenv: l.Getenv}

@@ -7,4 +7,7 @@
 // The command sends one request as JSON, and prints the worker's output until the result arrives.
 // The worker holds none of the command's streams, which callers wait for, and exits when it is done.
 // An operation that may last indefinitely calls Release, so that the command returns before that.
+//
+// Restarts and replacements run in a worker, and not in the supervisor, so that they work on tasks of
+// any release and cost an idle task nothing. The price is that a reboot interrupts them.
 package worker

@@ -9,4 +9,6 @@
 //     starts with * follow the wall clock: they are due whenever it matches.
 //
 // The package neither reads the clock nor runs anything.
+//
+// It does not use robfig/cron, which differs from crontab(5) in all three of these rules.
 package cron

@@ -14,6 +14,9 @@ import (
 )
 
 // Recovery is the state of a stopped node without the events and timers that panic.
+//
+// A running node never skips such an event: another version may apply it without a panic, so the nodes
+// would diverge.
 type Recovery struct {
 	State *fsm.State
 	Index uint64 // of the last log entry

@@ -28,4 +28,7 @@
 // both nondecreasing (times.go). Slow lines get one record each, and a busy log at most one
 // per 1200 bytes. The file is created with the second record, so a log that was written at a
 // single time has none. Package taskdir reads it.
+//
+// The pipes have a price: the shim handles no requests while it writes to a slow disk, and a process
+// blocks when its pipe is full.
 package logs

@@ -136,6 +136,10 @@ func CurrentSecrets(s *protocol.Spec, fallback [][]byte) [][]byte {
 
 // KeepSecrets returns a memfd with the loaded secrets, in the format that package protocol
 // describes, or 0 if there are none. It is named after the run's directory.
+//
+// The supervisor and "dewar status" read it through /proc. Checks need the old values after a
+// rotation, the supervisor can be replaced at any time, and servers such as Redis and nginx overwrite
+// their own environment.
 func (p *Plan) KeepSecrets(runDir string) (int, error) {
 	if len(p.secretValues) == 0 {
 		return 0, nil
@@ -167,6 +171,9 @@ var errLargeSecrets = errors.New("the secrets of a process must not exceed 64 KB
 
 // createSecretFile returns a memfd that holds content and that only the run's user can read.
 // Release closes it.
+//
+// A memfd disappears with the run whatever else dies, and has no name that another process could open.
+// A program that closes its descriptors must read the secret first.
 func (p *Plan) createSecretFile(content []byte) (int, error) {
 	fd, err := createMemfd("secret")
 	if err != nil {

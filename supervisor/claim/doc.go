@@ -31,4 +31,9 @@
 // An OrphanedTask is stopped in the same way, whether or not it has storage. So that it can be
 // found cheaply, each Mesos task with cgroups has a Registration in the runtime directory. A task of
 // "dewar run" has none, because it can be resumed.
+//
+// # Other users of a volume
+//
+// Apart from the previous task's processes, only a possible writer delays a task, so that a backup
+// cannot keep a database down.
 package claim

@@ -11,4 +11,7 @@
 // pasta belongs to no run and receives none of their signals. It survives a supervisor restart,
 // and so do the task's connections. Its PID is written to the "network" file in the task
 // directory before it is executed, so that the next supervisor can watch or kill it.
+//
+// pasta requires no root, bridge or firewall rules, so it leaves nothing on the host. It costs one
+// more process per task.
 package network

@@ -11,6 +11,9 @@ import (
 
 // fromJSON reads a text that is JSON. The last result is false if the text is not
 // JSON; it may still be YAML.
+//
+// JSON has its own reader because errors need the position of each value, which encoding/json loses,
+// and because the YAML library rejects the surrogate escapes that Python writes for an emoji.
 func fromJSON(text string, l limits) (*node, Errors, bool) {
 	if !json.Valid([]byte(text)) {
 		return nil, nil, false

@@ -12,6 +12,10 @@ import (
 // the last release's defaults, and a launch or a scheduler then calls Entry.WithNewDefaults.
 //
 // A new default is either a behavior (defaultBehaviors), or the value of an omitted field (newValues).
+//
+// A client sends the last release's defaults too, with a list of the omitted fields. A scheduler whose
+// log has that release's format rejects only a job that sets a newer field. A diff names new defaults,
+// but they alone never repeat a batch job, or make "dewar run --task-id" find a task changed.
 
 // omittedField is the field of a request to a scheduler that holds task.Job.Omitted. The last release
 // ignores it, like any field that starts with "x-".

@@ -16,8 +16,22 @@ import (
 
 // The leader's rules can change in any release, and a needless rollback or a starved neighbor violates no
 // invariant of TestSimulation. So this test plays generated scenarios, and compares their outcomes with
-// those that the last release had. "Compare updates with the last release" in docs/contributing/releases.md
-// says how to use it.
+// those that the last release had.
+//
+// A scenario ends worse if a working release fails, a broken one succeeds, fewer instances serve, a
+// constraint is violated, a revert or a repeated deployment ends on the wrong version, the command
+// takes much longer, or a neighboring job suffers. Placement is random, so a harm that occurs only
+// sometimes can be missed. The test ends with two totals for each version: how many working releases
+// fail, and for how long nothing serves.
+//
+// A failure prints the scenario and both outcomes. Repeat it with -run 'NoWorseThanRelease/^NUMBER$'.
+//
+// The test finds only what the focuses in compare_focus_test.go generate, so add the set-up of a
+// missed break or a changed rule there. A scenario can use only the fields and commands of the last
+// release. After a change of the scenarios, record the release again, and commit
+// testdata/outcomes.jsonl:
+//
+//	go test ./test/cluster -run NoWorseThanRelease -rewrite -timeout 0
 
 // recordedOutcomes has one recording per line.
 const recordedOutcomes = "testdata/outcomes.jsonl"

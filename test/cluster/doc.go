@@ -56,6 +56,9 @@
 // high max_failures (generate_unplaceable_test.go).
 //
 // TestPartitions does the same with short histories in which a rollout meets lost hosts (partitions_test.go).
+// TestKilledDeployments kills and repeats "dewar job run --atomic". Both take the flags of
+// TestSimulation, which also fails if a job field is never generated, or a changing route never
+// succeeds.
 //
 // The first failure prints a shortened history. With -shrink=false, every failure prints its log instead,
 // and -failfast stops at the first.
@@ -64,6 +67,11 @@
 //
 // TestCases runs the saved histories in testdata, which also state their outcomes. testdata/README.md
 // describes their lines.
+//
+// To add one, save a printed history there as it is. A seed does not fix the order of goroutines, so a
+// failure may take several runs to repeat. Before you commit the history, remove the lines and fields
+// that do not matter, give it a title, and add expectations that assert the title. It must fail
+// without the command that causes the titled event, and pass with -count 20.
 //
 // # The comparison
 //

@@ -10,4 +10,7 @@
 // Only the dewar command uses this package, because a file runs with all privileges of the
 // invoking user. Its time, memory and output are limited, so that a mistake in it produces an
 // error message.
+//
+// The files are evaluated by Python because they are programs: a parser for a subset of the language
+// would reject real ones. The client therefore requires Python.
 package aurorafile

@@ -148,4 +148,8 @@
 //	                              update_coordinator.go
 //
 // To add an event, follow "Add a scheduler event" in docs/contributing/releases.md.
+//
+// The scheduler is divided by what affects the replay of a log, and not by feature, which would only
+// add exported names and callbacks. The rules of old formats stay next to the current ones, because
+// each would otherwise need its own dispatch.
 package fsm

@@ -6,6 +6,9 @@ import "time"
 // instance that is being updated must start in time. Without a Mesos session, tasks cannot be
 // placed and no status updates arrive. So deadlines do not expire then, and most restart with
 // the next session.
+//
+// They restart, instead of continuing, because nothing records when a leader dies. So a timeout never
+// expires if leaders change more often than it lasts.
 
 // ReconcileTimeout is the longest the master takes to respond to a full reconciliation.
 const ReconcileTimeout = 5 * time.Second

@@ -23,6 +23,9 @@ import (
 // An instance without a live task has nothing to lose, so it is held only if no host could take it even when empty.
 //
 // Mesos knows nothing of promises, and may offer the capacity to another framework.
+//
+// Offers cannot replace the inventory: a full host makes none, a quota trims them, and collecting them
+// keeps them from other frameworks.
 
 // roomResult is the result of looking for capacity for the next task of an instance.
 type roomResult struct {

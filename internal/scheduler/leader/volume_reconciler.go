@@ -24,6 +24,9 @@ import (
 // presence in an offer is proof, but absence is not. At worst, the leader reserves resources twice,
 // and releases them when it sees the surplus. For the same reason, a deleted volume's disk stays
 // reserved until an offer has all of it as plain reserved disk, which proves the deletion.
+//
+// Operation IDs would not help: an ID is not an idempotency key, so offers would have to be compared
+// with the State anyway. Without them, the reason for a failed operation is only in the master's log.
 
 const (
 	createTimeout      = time.Minute    // a volume is discarded if Mesos could not be asked to create it for this long

@@ -36,4 +36,7 @@
 // next pull reuses complete layers and resumes partial ones.
 //
 // The exit status is 0 on success, 100 for a usage error, and 111 for any other failure.
+//
+// The registry client of go-containerregistry is not used: it cannot resume downloads, ignores
+// Retry-After, and has a fixed ban on private token servers and redirects.
 package pull

@@ -16,6 +16,23 @@
 //	   │           └─▶ test2json ─▶ lanes in-cgroup ─ execve ─▶ each test binary
 //	   └────▶ go test -json …                             tests that boot their own guests
 //
+// # Lanes
+//
+//	root                    all packages with the race detector, except NoRace ones
+//	programs                the NoRace packages
+//	user                    packages that use the programs or call needs.User, as nobody
+//	released                the last release's tests, against the tree's programs
+//	view-v1, view-v2        selected tests in a mount namespace that shows one cgroup version of a hybrid host
+//	v2, user-v2             selected tests in a guest with cgroup v2, as root and with delegation
+//	v1, hybrid              guests with those cgroups; unless they are requested, a hybrid host runs only
+//	                        the tests that call needs.InV1Guest
+//	systemd, user-systemd   guests with systemd
+//	install                 the packages in a guest, a cluster in a guest that shuts down, and TestLogin
+//	fallback                the tests that all other lanes have skipped; -lanes cannot select it
+//
+// Some tests require loop devices, and a TMPDIR on ext4 without project quotas. Images, kernels and
+// disks are cached in dewar-* in the user's cache directory.
+//
 // # Selection
 //
 // Tests declare what they need by calling package needs, and declarations.go reads those calls
@@ -38,6 +55,8 @@
 // run only if needs.Missing has skipped them.
 //
 // # Guests
+//
+// Guests are emulated and have no race detector, so their tests need generous deadlines.
 //
 // One guest is booted for all test binaries of a lane. On cgroup v2 each binary is alone in a
 // cgroup that has every controller, like a systemd service with Delegate=yes. If guests cannot

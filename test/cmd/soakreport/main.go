@@ -5,6 +5,13 @@
 //
 // The packages that repeat run on the unmodified host. test/chaos also runs in the other
 // environments of environments.go.
+//
+// make soak takes hours. It repeats those tests at least ten times as often as make check, runs the
+// simulation with new seeds for 30 minutes, and compares a task's memory, descriptors and disk space
+// after 2,000 and 20,000 restarts and flaps of a check. It also runs the last release's chaos, share
+// and traffic tests. To run a part, set SOAK_ARGS='-in host -run RE PACKAGES'.
+//
+// Seeds are fixed in make test, make ci and make check, and otherwise random unless RAPID_SEED is set.
 package main
 
 import (
