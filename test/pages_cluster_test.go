@@ -61,7 +61,10 @@ func needsOwnCluster(page string) bool {
 	return injectsFault.MatchString(page) || hasJobSecrets
 }
 
-var jobName = regexp.MustCompile(`(?m)^  [- ] name: (\S+)`)
+var (
+	jobFile = regexp.MustCompile("(?ms)^jobs:\n.*?^```$")
+	jobName = regexp.MustCompile(`(?m)^  [- ] name: (\S+)`)
+)
 
 // requireDistinctJobs fails if two pages would deploy the same job to the shared cluster.
 func requireDistinctJobs(t *testing.T, paths []string) {
@@ -72,7 +75,8 @@ func requireDistinctJobs(t *testing.T, paths []string) {
 		if !usesCluster.MatchString(page) || needsOwnCluster(page) {
 			continue
 		}
-		for _, m := range jobName.FindAllStringSubmatch(page, -1) {
+		jobs := strings.Join(jobFile.FindAllString(page, -1), "\n") // a task file has processes at the same depth
+		for _, m := range jobName.FindAllStringSubmatch(jobs, -1) {
 			if other, ok := pageOf[m[1]]; ok && other != path {
 				t.Fatalf("%s and %s both have a job named %s; rename one", other, path, m[1])
 			}
