@@ -46,6 +46,7 @@ func serve(ctx context.Context, address string, locations taskdir.Locations, cer
 	}
 	mux.Handle("/", site)
 	workers.Go(func() { site.Sample(ctx, logger) })
+	// Unlike the site, /health and /metrics accept any Host, because proxies and Prometheus use their own names.
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok\n") })
 	errorLog := logging.NewErrorLog(logger)
 	gatherer := metrics.WithCertificates(metrics.NewHost(locations), certificates)
