@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -64,12 +65,26 @@ func codeBlock(language, text string) string {
 
 var escapeMarkdown = strings.NewReplacer("|", `\|`, "<", `\<`, "*", `\*`).Replace
 
-// commandPage is the text of cli.md. It describes KEY and the common flags only once, although the
-// help of several commands has them.
+// commandPage is the text of cli.md. It describes KEY, common flags, shared flags and identical commands
+// only once, although the help of several commands has them.
 type commandPage struct {
 	strings.Builder
-	common map[string]bool // by the result of flagItem
+	common    map[string]bool  // by the result of flagItem
+	described []manual.Command // in the order of the page
 }
+
+// abridgedCommands are shown with only their first paragraph, their exit statuses and their flags. The
+// rest of their help describes their output or their keys, or repeats another page of the manual.
+var abridgedCommands = []string{
+	"dewar convert", "dewar deploy", "dewar evidence", "dewar exec", "dewar history", "dewar job import",
+	"dewar job logs", "dewar job restart", "dewar job run", "dewar job scale", "dewar job stop", "dewar job top",
+	"dewar job why", "dewar kill", "dewar open", "dewar pause", "dewar resize", "dewar restart", "dewar resume",
+	"dewar run", "dewar simplerun", "dewar snooze", "dewar status", "dewar stop", "dewar upgrade",
+	"dewar volume rm", "dewar why", "dewar-local", "dewar-scheduler recover",
+}
+
+// minSharedFlags is the number of identical flags at which a command refers to an earlier one for them.
+const minSharedFlags = 3
 
 // minCommonUses is the number of commands that makes a flag a common one.
 const minCommonUses = 3
@@ -138,40 +153,118 @@ func countFlags(c manual.Command, uses map[string]flagUse) {
 // describe adds a command and its subcommands. Commands such as "dewar job create" get a deeper
 // heading.
 func (p *commandPage) describe(c manual.Command, heading string) {
-	var common, flags string
-	for _, o := range c.Options {
-		if item := flagItem(o); p.common[item] {
-			common += " [--" + strings.TrimSuffix(o.Name+"="+defaultValue(o), "=") + "]"
-		} else {
-			flags += item + defaultNote(o) + "\n"
-		}
-	}
-	arguments := strings.Replace(strings.TrimPrefix(c.Use, c.Name), " [flags]", "", 1)
 	fmt.Fprintf(p, "%s %s\n\n", heading, c.Name)
-	if before, command, found := strings.Cut(arguments, " -- "); found {
-		arguments, common = before+common, " -- "+command
+	if i := slices.IndexFunc(p.described, func(earlier manual.Command) bool { return areIdentical(earlier, c) }); i >= 0 {
+		fmt.Fprintf(p, "The same as %s.\n\n", commandLink(p.described[i]))
+		return
 	}
-	if synopsis := strings.TrimSpace(arguments + common); synopsis != "" {
-		fmt.Fprintf(p, "`%s`\n\n", synopsis)
-	}
-	for paragraph := range strings.SplitSeq(strings.TrimSpace(cmp.Or(c.Long, c.Short+".")), "\n\n") {
-		switch {
-		case strings.HasPrefix(paragraph, "KEY is ") && c.Name != "dewar job":
-		case strings.HasPrefix(paragraph, " ") || strings.Contains(paragraph, "\n "):
-			p.WriteString(codeBlock("text", paragraph))
-		default:
-			p.WriteString(escapeMarkdown(strings.ReplaceAll(paragraph, "\n", " ")) + "\n\n")
-		}
-	}
-	if flags != "" {
-		p.WriteString(flags + "\n")
-	}
+	p.writeSynopsis(c)
+	p.writeDescription(c)
+	p.writeFlags(c)
+	p.described = append(p.described, c)
 	if c.Name != "dewar" {
 		heading = "###"
 	}
 	for _, sub := range c.Commands {
 		p.describe(sub, heading)
 	}
+}
+
+// areIdentical reports whether two commands without subcommands have the same arguments, description and flags.
+func areIdentical(a, b manual.Command) bool {
+	return len(a.Commands) == 0 && len(b.Commands) == 0 &&
+		arguments(a) == arguments(b) && description(a) == description(b) && reflect.DeepEqual(a.Options, b.Options)
+}
+
+func arguments(c manual.Command) string {
+	return strings.Replace(strings.TrimPrefix(c.Use, c.Name), " [flags]", "", 1)
+}
+
+func description(c manual.Command) string { return strings.TrimSpace(cmp.Or(c.Long, c.Short+".")) }
+
+func commandLink(c manual.Command) string {
+	return fmt.Sprintf("[`%s`](#%s)", c.Name, strings.ReplaceAll(c.Name, " ", "-"))
+}
+
+// writeSynopsis adds a command's arguments and its common flags.
+func (p *commandPage) writeSynopsis(c manual.Command) {
+	synopsis, command, hasCommand := strings.Cut(arguments(c), " -- ")
+	for _, o := range c.Options {
+		if p.common[flagItem(o)] {
+			synopsis += " [--" + strings.TrimSuffix(o.Name+"="+defaultValue(o), "=") + "]"
+		}
+	}
+	if hasCommand {
+		synopsis += " -- " + command
+	}
+	if synopsis != "" {
+		fmt.Fprintf(p, "`%s`\n\n", strings.TrimSpace(synopsis))
+	}
+}
+
+func (p *commandPage) writeDescription(c manual.Command) {
+	paragraphs := strings.Split(description(c), "\n\n")
+	if slices.Contains(abridgedCommands, c.Name) {
+		paragraphs = abridge(paragraphs)
+	}
+	for _, paragraph := range paragraphs {
+		switch {
+		case strings.HasPrefix(paragraph, "KEY is ") && c.Name != "dewar job":
+		case strings.HasPrefix(paragraph, `"dewar `) && strings.HasSuffix(paragraph, " are the same command."):
+		case strings.HasPrefix(paragraph, " ") || strings.Contains(paragraph, "\n "):
+			p.WriteString(codeBlock("text", paragraph))
+		default:
+			p.WriteString(escapeMarkdown(strings.ReplaceAll(paragraph, "\n", " ")) + "\n\n")
+		}
+	}
+}
+
+// abridge returns the first paragraph, with a reference to the help, and those about the exit status.
+func abridge(paragraphs []string) []string {
+	kept := []string{paragraphs[0] + " See `--help` for details."}
+	for _, paragraph := range paragraphs[1:] {
+		if strings.HasPrefix(paragraph, "Exit status") || strings.HasPrefix(paragraph, "The exit status") {
+			kept = append(kept, paragraph)
+		}
+	}
+	return kept
+}
+
+// writeFlags lists the flags that are not common. Those that an earlier command describes are only named.
+func (p *commandPage) writeFlags(c manual.Command) {
+	own := slices.DeleteFunc(slices.Clone(c.Options), func(o manual.Option) bool { return p.common[flagItem(o)] })
+	source, shared := p.findSharedFlags(own)
+	var names []string
+	for _, o := range own {
+		if containsFlag(shared, o) {
+			names = append(names, "`--"+o.Name+"`")
+		} else {
+			p.WriteString(flagItem(o) + defaultNote(o) + "\n")
+		}
+	}
+	if len(own) > len(shared) {
+		p.WriteString("\n")
+	}
+	if len(shared) > 0 {
+		fmt.Fprintf(p, "Also as in %s: %s.\n\n", commandLink(source), strings.Join(names, ", "))
+	}
+}
+
+// findSharedFlags returns the earlier command that has the most of flags, and those that it has. It returns no
+// flags if there are fewer than minSharedFlags.
+func (p *commandPage) findSharedFlags(flags []manual.Option) (source manual.Command, shared []manual.Option) {
+	for _, earlier := range p.described {
+		found := slices.DeleteFunc(slices.Clone(flags), func(o manual.Option) bool { return !containsFlag(earlier.Options, o) })
+		if len(found) >= minSharedFlags && len(found) > len(shared) {
+			source = earlier
+			shared = found
+		}
+	}
+	return source, shared
+}
+
+func containsFlag(flags []manual.Option, flag manual.Option) bool {
+	return slices.ContainsFunc(flags, func(o manual.Option) bool { return reflect.DeepEqual(o, flag) })
 }
 
 // flagItem describes a flag as an item of a list, without its default.

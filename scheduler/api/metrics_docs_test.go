@@ -26,7 +26,7 @@ func TestMetricsReference(t *testing.T) {
 			c.Describe(descs)
 		}
 	}()
-	var rows []string
+	var rows, leaderRows []string
 	for desc := range descs {
 		m := descPattern.FindStringSubmatch(desc.String())
 		if m == nil {
@@ -36,8 +36,18 @@ func TestMetricsReference(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		rows = append(rows, fmt.Sprintf("| `%s%s` | %s |\n", m[1], strings.TrimSuffix(m[3], "{}"), help))
+		help, isLeaderOnly := strings.CutSuffix(help, " Only the leader reports it.")
+		row := fmt.Sprintf("| `%s%s` | %s |\n", m[1], strings.TrimSuffix(m[3], "{}"), help)
+		if isLeaderOnly {
+			leaderRows = append(leaderRows, row)
+		} else {
+			rows = append(rows, row)
+		}
 	}
-	slices.Sort(rows)
-	transcript.Section(t, "../../docs/reference/metrics.md", "scheduler", "| Metric | Description |\n|---|---|\n"+strings.Join(rows, ""))
+	text := metricTable(rows) + "\nOnly the leader reports these:\n\n" + metricTable(leaderRows)
+	transcript.Section(t, "../../docs/reference/metrics.md", "scheduler", text)
+}
+
+func metricTable(rows []string) string {
+	return "| Metric | Description |\n|---|---|\n" + strings.Join(slices.Sorted(slices.Values(rows)), "")
 }

@@ -23,7 +23,8 @@ const (
 	minChunkSize     = 1 << 10
 
 	// A stream needs memory for each of its tasks, however slowly its client reads. Once the streams
-	// of a job role have maxSources tasks, a further one may have only maxSmallStream.
+	// of a job role have maxSources tasks, a further one may have only maxSmallStream; a larger
+	// one gets status 503.
 	maxSources     = 32_000
 	maxSmallStream = 20
 )

@@ -363,11 +363,17 @@ func (r reference) follow(property map[string]any, n *node) {
 	}
 }
 
-// exampleSentence returns "" if the type already lists all values, and for a long map or list,
-// whose section has an example of each field.
+// numericDefault matches the description of a field whose default is a number, a duration or a size.
+var numericDefault = regexp.MustCompile(`^\((integer|number|duration|size); default: \d`)
+
+// exampleSentence returns "" if the type already lists all values or the default shows their form,
+// and for a long map or list, whose section has an example of each field.
 func exampleSentence(property map[string]any, n *node) string {
 	const maxLength = 40
 	if kind := formatType(property, ""); n == nil || kind == "boolean" || strings.HasPrefix(kind, "`") {
+		return ""
+	}
+	if numericDefault.MatchString(describe(property, false, "")) {
 		return ""
 	}
 	switch text := formatExample(n); {

@@ -77,7 +77,8 @@ var transitionTable = map[Status]transitions{
 }
 
 // stoppedByOthers is the row of a KILLING task that the scheduler has not asked to stop. Its
-// partition_policy still applies, and the scheduler may still decide to kill it.
+// partition_policy still applies, and the scheduler may still decide to kill it. Like a RUNNING
+// task, it has no timeout, and its exit decides whether it is replaced.
 var stoppedByOthers = withReportedStatuses(transitions{TaskKilling: TaskKilling, TaskAssigned: TaskKilling, TaskStarting: TaskKilling, TaskRunning: TaskKilling})
 
 // nextStatus returns the status of t after a status update. t is nil for an unrecorded task. The

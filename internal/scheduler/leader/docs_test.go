@@ -16,8 +16,8 @@ func TestReferenceReplacement(t *testing.T) {
 	for _, e := range ends {
 		out.WriteString("| " + e.name + " | " + describeFollowUp(e.story) + " |\n")
 	}
-	fmt.Fprintf(&out, "\nThe back-off starts at %.0f s after the second consecutive early exit and doubles up to %.0f min, minus up to 25%% of jitter. A run of %.0f min or longer resets it.\n",
-		fsm.InitialBackoff.Seconds(), fsm.MaxBackoff.Minutes(), fsm.MinSuccessfulRun.Minutes())
+	fmt.Fprintf(&out, "\nThe back-off lasts up to %.0f min. A run of %.0f min or longer resets it.\n",
+		fsm.MaxBackoff.Minutes(), fsm.MinSuccessfulRun.Minutes())
 	transcript.Section(t, "../../../docs/reference/states.md", "replacement", out.String())
 }
 
