@@ -57,7 +57,8 @@ func (e *executor) startPull(ctx context.Context, req taskinfo.Request, orphans 
 	e.step(ctx, started)
 }
 
-// transientPullError is a pull failure that is not caused by the image or the artifact.
+// transientPullError is a pull failure that is not caused by the image or the artifact: the
+// download was killed, or the network, the server or a full disk made it fail. It is the host's fault.
 type transientPullError struct{ error }
 
 // useImage has dewar-image pull an image if it is missing.

@@ -17,7 +17,8 @@ import (
 
 type object = map[string]any
 
-// jobStatusJSON returns an item of what job status prints with --write-json.
+// jobStatusJSON returns an item of what job status prints with --write-json. A task's configuration
+// contains only the job key.
 func jobStatusJSON(cluster, key string, tasks []v1.Task) any {
 	sort.SliceStable(tasks, func(a, b int) bool { return tasks[a].Instance < tasks[b].Instance })
 	active, inactive := []object{}, []object{}

@@ -74,6 +74,7 @@ func (m *Member) reconcile() {
 	}
 }
 
+// maxBackoff is the longest delay before a failed attempt is repeated.
 const maxBackoff = 15 * time.Second
 
 // recordAttempt schedules a retry after a failure, and logs each new error once.

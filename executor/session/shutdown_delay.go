@@ -7,8 +7,8 @@ import (
 )
 
 // A job's shutdown_delay keeps a task running after a KILL, so that its clients can notice that
-// it has left service discovery. The grace period starts after the delay. Every other reason to
-// stop the task ends the delay.
+// it has left service discovery, which it does at once. The grace period starts after the delay.
+// Every other reason to stop the task ends the delay.
 
 // killDelay returns how long the task keeps running after a KILL without a kill policy that
 // arrives now. A task that has never been RUNNING has no clients.

@@ -28,8 +28,8 @@ const (
 // "true" or "false". A task without such checks does not have it.
 const ReadyLabel = "dewar.ready"
 
-// StderrLabel is the label with the last lines of stderr of the process that has failed a Dewar
-// task.
+// StderrLabel is the label of a terminal update that has the last five lines of stderr of the process
+// that has failed a Dewar task, or the lines with its error.
 const StderrLabel = "dewar.stderr"
 
 // Status returns the status of a task, without what the session adds: uuid, timestamp, source and

@@ -55,7 +55,7 @@ func (r *reader) readCommand() error {
 }
 
 // plainLogger returns a logger that writes all output to the container's stdout and stderr,
-// where users expect it, and also keeps the latest output in the run's logs.
+// where users expect it, and also keeps the latest 20 MB in the run's logs.
 func plainLogger() task.Logger {
 	return task.Logger{Destination: task.ToBoth, Mode: task.LogRotate, Rotate: task.Rotate{LogSize: 10 << 20, Backups: 1}}
 }

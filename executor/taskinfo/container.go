@@ -137,6 +137,7 @@ func capabilityNames(info *mesos.CapabilityInfo) []string {
 }
 
 // convertVolume converts a volume: a host file or directory that the task sees at another path.
+// A relative container_path is created in the sandbox.
 func (r *reader) convertVolume(v *mesos.Volume) (task.Volume, error) {
 	source := v.GetHostPath()
 	if s := v.Source; s != nil && s.Type == mesos.Volume_Source_HOST_PATH && s.HostPath != nil {

@@ -57,7 +57,8 @@ func sumScalars(resources []mesos.Resource) map[string]float64 {
 	return sum
 }
 
-// applyLimits merges wanted into the task's own limits, which take precedence.
+// applyLimits merges requested into the task's own limits, which take precedence. Those cannot
+// exceed the container's total, because the agent kills a container that runs out of memory.
 func applyLimits(t *task.Task, requested task.Resources) {
 	if own := t.Resources; own != nil {
 		requested = requested.With(*own)

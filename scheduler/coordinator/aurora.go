@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// auroraBody returns the request as Aurora sends it.
+// auroraBody returns the request as Aurora sends it: taskConfig is a ScheduledTask, task is
+// CLUSTER/ROLE/ENV/NAME/INSTANCE, and forceMaintenanceCountdownMs is a string.
 func (r *Request) auroraBody() map[string]any {
 	body := map[string]any{"taskConfig": r.Aurora.SimpleJSON(), "task": r.instanceKey()}
 	if !r.Deadline.IsZero() {

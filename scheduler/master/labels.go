@@ -45,7 +45,8 @@ func metadata(c *fsm.Config) []wire.Metadata {
 	return list
 }
 
-// discoveryInfo describes a task for service discovery systems such as Mesos-DNS.
+// discoveryInfo describes a task for service discovery systems such as Mesos-DNS. As under Aurora, it
+// has the name NAME.ENVIRONMENT.ROLE, the environment, the cluster as the location, and the ports.
 func discoveryInfo(l leader.Launched) *mesos.DiscoveryInfo {
 	role, environment, name := l.Task.Job.Parts()
 	info := &mesos.DiscoveryInfo{

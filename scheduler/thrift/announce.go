@@ -25,6 +25,9 @@ import (
 // Announcer maintains the ZooKeeper node through which Aurora clients find the leader. Clients
 // require exactly one such node, so a leader atomically replaces its predecessor's. The zero
 // Announcer does nothing.
+//
+// The node's name starts with member_, and it has the leader's --url as its http or https endpoint.
+// While an Aurora scheduler has a node at the path, the Announcer creates none and logs the conflict.
 type Announcer struct {
 	Log *slog.Logger
 

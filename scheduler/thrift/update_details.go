@@ -71,6 +71,8 @@ func (c *call) getJobUpdateDetails(in detailsArgs, out *result) error {
 	return nil
 }
 
+// describeUpdate returns an update in Aurora's form. Its initialState is stored only if a Thrift client
+// has started the update.
 func (c *call) describeUpdate(u update) (d updateDetails) {
 	instr := instructions{Desired: instanceConfig{c.taskConfig(u.job.Configs[u.Revision]), u.Desired}, Settings: u.Settings}
 	for _, g := range u.Initial {
@@ -93,7 +95,8 @@ type transition struct {
 // rollback.
 var instanceActions = map[bool]struct{ started, succeeded, failed int }{false: {3, 1, 5}, true: {4, 2, 6}}
 
-// instanceEvents reconstructs an update's instance events from the tasks that it created.
+// instanceEvents reconstructs an update's instance events from the tasks that it created. The removal
+// of an instance creates no task, and so has no event.
 func (c *call) instanceEvents(u update) (events []instanceEvent) {
 	end := time.Now()
 	if u.isFinished() {

@@ -7,6 +7,12 @@
 // (python2.py) and writes what it defines. The code is original and follows the behavior in
 // Aurora's documentation.
 //
+// Python 2 semantics cover integer division, round, float formatting, codecs such as base64, renamed
+// modules such as urllib2 and ConfigParser, imp.load_source, map, xrange, iteritems, unicode, and
+// strings that are passed to and from subprocess, hashlib and base64. They also apply to modules in
+// directories that the file adds to sys.path. Other uses of bytes as strings, and syntax that Python 3
+// cannot parse, are errors that name their line. What a file prints goes to stderr.
+//
 // Only the dewar command uses this package, because a file runs with all privileges of the
 // invoking user. Its time, memory and output are limited, so that a mistake in it produces an
 // error message.
