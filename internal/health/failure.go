@@ -52,13 +52,13 @@ func (f Failure) Stop() (rule StopRule, reason string) {
 func (f Failure) Describe() string {
 	switch rule, reason := f.Stop(); rule {
 	case StoppedByCheck:
-		return plainText(reason) // it begins with the check
+		return PlainText(reason) // it begins with the check
 	case StoppedByReadyTimeout:
-		return plainText(f.Process + " was " + reason)
+		return PlainText(f.Process + " was " + reason)
 	case StoppedByMaxRuntime:
-		return plainText(f.Process + " " + reason)
+		return PlainText(f.Process + " " + reason)
 	}
-	return plainText(f.Process + " " + f.Exit)
+	return PlainText(f.Process + " " + f.Exit)
 }
 
 // DescribeWithOutput returns the failure in one line, followed by its quoted output.

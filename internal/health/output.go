@@ -2,11 +2,14 @@ package health
 
 import (
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/text"
 )
+
+// OutputLabel precedes the output of a failed run in a sentence.
+const OutputLabel = "; last output: "
 
 const (
 	stderrLabel = "stderr: "
@@ -33,22 +36,6 @@ func DecodeOutput(output string) string {
 	return logscan.QuoteSummary(output)
 }
 
-// quotedJSONRE matches a phrase of machine.Run.QuoteOutput that may quote a JSON log line. It captures the
-// label and the quotation.
-var quotedJSONRE = regexp.MustCompile(`((?:on|last line of) std(?:err|out): )("\{(?:[^"\\]|\\.)*")`)
-
-// decodeQuotations decodes the JSON log lines in the final message of a task.
-func decodeQuotations(message string) string {
-	return quotedJSONRE.ReplaceAllStringFunc(message, func(phrase string) string {
-		match := quotedJSONRE.FindStringSubmatch(phrase)
-		line, err := strconv.Unquote(match[2])
-		if err != nil || !logscan.IsJSON(line) {
-			return phrase
-		}
-		return match[1] + `"` + logscan.Quote(line) + `"`
-	})
-}
-
 // QuoteOutput returns the output that belongs in a one-line cause, printable and in quotes, or "" if
 // there is none.
 func (f Failure) QuoteOutput() string {
@@ -59,7 +46,7 @@ func (f Failure) QuoteOutput() string {
 	if output == "" {
 		return ""
 	}
-	quote := func(line string) string { return `"` + plainText(logscan.QuoteSummary(line)) + `"` }
+	quote := func(line string) string { return `"` + PlainText(logscan.QuoteSummary(line)) + `"` }
 	if lines := splitOutput(output); len(lines) == 2 {
 		return JoinOutput(quote(lines[0]), quote(lines[1]))
 	}
@@ -76,4 +63,17 @@ func loggedError(output string) string {
 		}
 	}
 	return ""
+}
+
+var (
+	escapedQuoteRE = regexp.MustCompile(`\\+"`)
+	colorCodeRE    = regexp.MustCompile(`(?:\\x1b|\x{FFFD})\[[0-9;:]*m`) // one whose escape character was quoted or replaced
+)
+
+// PlainText removes escape sequences and the backslashes before quotes, and replaces control characters.
+func PlainText(s string) string {
+	s = text.StripEscapes(s)
+	s = colorCodeRE.ReplaceAllString(s, "")
+	s = escapedQuoteRE.ReplaceAllString(s, `"`)
+	return text.Printable(s)
 }

@@ -98,7 +98,7 @@ func JobCause(s *fsm.State, j *fsm.Job, states []fsm.Status) (cause string, pend
 	}
 	if worst >= 0 {
 		if budget := RestartBudget(s, j); budget != nil && budget.SharedCause != "" {
-			return health.Reword(budget.SharedCause), nil
+			return health.PlainText(budget.SharedCause), nil
 		}
 		return instanceCause(s, fsm.Slot{Job: j.Key, Instance: worst}), nil
 	}

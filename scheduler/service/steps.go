@@ -48,7 +48,7 @@ func statusStep(t *fsm.Task) (e fsm.Step) {
 
 // stepMessage returns the message of a step in the current wording.
 func stepMessage(step fsm.Step) string {
-	return strings.Replace(wording.Reword(step.Message), "not ready: Check ", "not ready: check ", 1) // the executor capitalizes its messages
+	return health.RewordUnreadyStep(wording.Reword(step.Message))
 }
 
 // onlyStepHasResult reports whether the last step of a task has the result of a failing check, and its

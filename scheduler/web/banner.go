@@ -1,10 +1,10 @@
 package web
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
@@ -20,9 +20,6 @@ type bannerLine struct {
 	Text   string
 	Output string // a quotation of the task's output that follows Text; may be empty
 }
-
-// outputLabel matches what precedes a quotation of output in the message of a failure.
-var outputLabel = regexp.MustCompile(`; (?:last line of|on) (stderr|stdout): |; last (output): |(?::| \|) (stderr|stdout): `)
 
 // add appends the sentences that the banner lacks.
 func (b *banner) add(sentences ...string) {
@@ -71,11 +68,10 @@ func (b banner) Class() string { return severityClass(b.severity) }
 // most useful part of a long sentence.
 func (b banner) Lines() (lines []bannerLine) {
 	for _, sentence := range b.sentences {
-		parts := outputLabel.Split(sentence, -1)
-		lines = append(lines, bannerLine{Text: parts[0]})
-		for i, label := range outputLabel.FindAllStringSubmatch(sentence, -1) {
-			stream := strings.Join(label[1:], "") // only one group has matched
-			lines = append(lines, bannerLine{Text: stream + ":", Output: parts[i+1]})
+		cause, quotations := health.SplitQuotations(sentence)
+		lines = append(lines, bannerLine{Text: cause})
+		for _, q := range quotations {
+			lines = append(lines, bannerLine{Text: q.Stream + ":", Output: q.Text})
 		}
 	}
 	return lines

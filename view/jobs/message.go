@@ -1,17 +1,8 @@
 package jobs
 
 import (
-	"regexp"
-
 	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
-)
-
-var (
-	// canaryPauseRE matches why an update has paused after its canaries. The API has the stored
-	// spelling of its commands.
-	canaryPauseRE   = regexp.MustCompile(`^(?:canaries are healthy|a canary has failed); `)
-	updateCommandRE = regexp.MustCompile(`"dewar update (promote|rollback)\b`)
 )
 
 // Message returns a message of the API as people should read it: on one printable line, with the cause of a
@@ -26,10 +17,7 @@ var (
 //   - A sentence that the scheduler has composed for display, such as a v1.Cause. That is reworded
 //     already, and whatever follows a task's output in it could be taken for more output, and dropped.
 func Message(message string) string {
-	if canaryPauseRE.MatchString(message) {
-		message = updateCommandRE.ReplaceAllString(message, `"dewar job $1`)
-	}
-	return health.Reword(message)
+	return health.Reword(health.RewordCanaryPause(message))
 }
 
 // StepMessage is Message for a step of an update. If a user has taken the step, its message is their reason,

@@ -136,6 +136,7 @@ func findUnhealthy(checks []machine.CheckState, name string) *machine.CheckState
 type CheckReport struct {
 	ID    machine.CheckID
 	State string // such as "is unhealthy"
+	Phase string // precedes Error, such as "connect: "; may be empty
 	Error string // of its last probe that has one
 }
 
@@ -144,7 +145,7 @@ func (r CheckReport) String() string {
 	if r.State == "" {
 		return ""
 	}
-	return withReason("check "+r.ID.String()+" "+r.State, r.Error)
+	return withReason("check "+r.ID.String()+" "+r.State, r.Phase+r.Error)
 }
 
 // DescribeCheck describes a check that is not passing, with its last error. It returns "" for
@@ -170,22 +171,24 @@ func ReportCheck(id machine.CheckID, c *machine.CheckState) CheckReport {
 	default:
 		return CheckReport{}
 	}
-	return CheckReport{ID: id, State: state, Error: lastProbeError(c)}
+	return reportLastProbe(id, state, c)
 }
 
-// lastProbeError returns the reason given by the most recent probe that ran and has one.
-func lastProbeError(c *machine.CheckState) string {
+// reportLastProbe returns a report with the reason given by the most recent probe that ran and has one.
+func reportLastProbe(id machine.CheckID, state string, c *machine.CheckState) CheckReport {
+	report := CheckReport{ID: id, State: state}
 	for _, result := range slices.Backward(c.Results) {
 		if result.Reason == "" || result.Outcome == judge.Snoozed {
 			continue
 		}
-		description := health.Reword(logscan.Redact(result.Describe()))           // a supervisor before 0.15 has not redacted it
-		if strings.HasPrefix(result.Reason, "timed out waiting for a response") { // it says more than "headers"
-			return description
+		// A supervisor before 0.15 has not redacted the result.
+		report.Error = health.PlainText(logscan.Redact(result.Describe()))
+		if !health.IsResponseTimeout(result.Reason) { // that says more than "headers"
+			report.Phase = phasePrefix(result)
 		}
-		return phasePrefix(result) + description
+		break
 	}
-	return ""
+	return report
 }
 
 // DescribeRun describes how a run that is no longer live exited: "migrate exited with status 5
@@ -258,7 +261,7 @@ func hasRecoveredIn(v *taskdir.View, process string, stopped *machine.Run) bool 
 // has recovered. Only the last two runs retain their probe results; for older ones it returns the stored
 // reason.
 func describeUnhealthyRun(r *machine.Run, recovered bool) string {
-	return cmp.Or(reportUnhealthyRun(r, recovered).String(), health.Reword(r.Reason))
+	return cmp.Or(reportUnhealthyRun(r, recovered).String(), health.PlainText(r.Reason))
 }
 
 // ReportStoppingCheck returns the check with which DescribeRun begins for a run that a check has stopped. For
@@ -285,7 +288,7 @@ func reportUnhealthyRun(r *machine.Run, recovered bool) CheckReport {
 }
 
 func reportRecoveredCheck(id machine.CheckID, c *machine.CheckState) CheckReport {
-	return CheckReport{ID: id, State: "was unhealthy", Error: lastProbeError(c)}
+	return reportLastProbe(id, "was unhealthy", c)
 }
 
 // BlamesCheck reports whether a cause begins with the description of a check that is not passing, even if its

@@ -148,7 +148,7 @@ func describeLastResult(c *machine.CheckState, now machine.Instant, withAge bool
 		parts.outcome += ", " + format.Duration(max(0, time.Duration(now.Wall-a.At.Wall))) + " ago"
 	}
 	if a.Reason != "" {
-		parts.reason = phasePrefix(a) + health.Reword(a.Describe())
+		parts.reason = phasePrefix(a) + health.PlainText(a.Describe())
 	}
 	switch j := c.Judged; {
 	case j.Failures > 1:
@@ -189,7 +189,7 @@ func (f *RecordFormatter) formatVerdictChange(r machine.Probed) (line string, ok
 	line = fmt.Sprintf("check %s %s", r.CheckID, Verdict(r.State.Verdict))
 	if n := len(r.Results); n > 0 && r.State.Verdict == judge.Unhealthy {
 		a := r.Results[n-1]
-		line = withReason(withReason(line, r.Why), phasePrefix(a)+health.Reword(a.Describe()))
+		line = withReason(withReason(line, r.Why), phasePrefix(a)+health.PlainText(a.Describe()))
 	}
 	return line, true
 }

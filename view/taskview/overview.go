@@ -75,7 +75,7 @@ func (s Status) processOverview(p machine.ProcessState, now machine.Instant) Pro
 		if note := DescribeOOM(exited.OOM); note != "" {
 			o.LastExit += ", " + note
 		}
-		o.ExitReason = health.Reword(exited.Reason)
+		o.ExitReason = health.PlainText(exited.Reason)
 		o.StoppedBy = exited.StopRule()
 	}
 	switch run := p.Last(); {

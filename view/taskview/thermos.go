@@ -1,8 +1,8 @@
 package taskview
 
 import (
+	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/format"
@@ -25,11 +25,25 @@ func (s Status) thermosOrigin(now machine.Instant) format.Table {
 	})
 	for _, row := range rows {
 		if row[0] == "PIDs" {
-			row[1] = strings.NewReplacer("no shim", "no shim now", "no supervisor", "no supervisor now", "(version "+s.Version+")", "of version "+s.Version).Replace(row[1])
+			row[1] = s.thermosPIDs()
 		}
 		if label, ok := thermosLabels[row[0]]; ok {
 			row[0] = label
 		}
 	}
 	return rows
+}
+
+func (s Status) thermosPIDs() string {
+	describe := func(name string, pid int) string {
+		if pid == 0 {
+			return "no " + name + " now"
+		}
+		return fmt.Sprintf("%s %d", name, pid)
+	}
+	pids := describe("shim", s.Shim) + ", " + describe("supervisor", s.Supervisor)
+	if s.Supervisor != 0 && s.Version != "" {
+		pids += " of version " + s.Version
+	}
+	return pids
 }
