@@ -55,6 +55,10 @@ func (d Difference) String() string {
 	return d.Field + ": " + cmp.Or(d.Old, "nothing") + " → " + cmp.Or(d.New, "nothing")
 }
 
+// IsDifferenceIn reports whether a line of a diff is about a field. A line begins with the name of its field in
+// every release, and the API has no other form of a Difference.
+func IsDifferenceIn(line, field string) bool { return strings.HasPrefix(line, field+": ") }
+
 func formatDifferences(differences []Difference) (lines []string) {
 	for _, d := range differences {
 		lines = append(lines, d.String())

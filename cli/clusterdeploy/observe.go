@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/dewarhq/dewar/cli/schedutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
@@ -49,7 +48,7 @@ func observe(ctx context.Context, c *client.Client, spec *task.Job, keepScale bo
 			return o, err
 		}
 		if o.staysEmpty { // these assume that the file's instances start
-			o.diff.Lines = slices.DeleteFunc(o.diff.Lines, func(line string) bool { return strings.HasPrefix(line, "instances: ") })
+			o.diff.Lines = slices.DeleteFunc(o.diff.Lines, func(line string) bool { return task.IsDifferenceIn(line, "instances") })
 			o.diff.Quota = nil
 			o.diff.Warning = ""
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task"
 )
 
 // Diff describes how a job file differs from the deployed job.
@@ -46,7 +47,7 @@ type DiffLine struct{ Mark, Text string }
 // ScriptLines expands a line of task.DiffJobs that is about one of the scripts. It returns nil for
 // any other line.
 func ScriptLines(scripts []v1.ScriptDiff, summary string) (field string, lines []DiffLine) {
-	n := slices.IndexFunc(scripts, func(s v1.ScriptDiff) bool { return strings.HasPrefix(summary, s.Field+": ") })
+	n := slices.IndexFunc(scripts, func(s v1.ScriptDiff) bool { return task.IsDifferenceIn(summary, s.Field) })
 	if n < 0 {
 		return "", nil
 	}
