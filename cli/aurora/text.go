@@ -3,7 +3,6 @@ package aurora
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +28,7 @@ func formatJobStatus(j *v1.JobStatus, now time.Time) string {
 	fmt.Fprintf(&b, "%s %s  %d instances, %s\n", kind, j.Key, j.Instances, jobs.FormatCounts(j.Tasks))
 	fmt.Fprintf(&b, "revision   %d, first created %s ago\n", j.Revision, format.Duration(now.Sub(j.Created)))
 	for _, field := range [][2]string{
-		{"contact", j.Contact}, {"schedule", formatSchedule(j)}, {"uptime", formatJobUptime(j.SLA)}, {"under way", formatRollout(j.Rolling)},
+		{"contact", j.Contact}, {"schedule", formatSchedule(j)}, {"uptime", formatJobUptime(j.SLA)}, {"under way", formatRollout(j)},
 	} {
 		if field[1] != "" {
 			fmt.Fprintf(&b, "%-9s  %s\n", field[0], text.Printable(field[1]))
@@ -56,18 +55,20 @@ func formatSchedule(j *v1.JobStatus) string {
 	if j.CronHeld != "" {
 		return fmt.Sprintf("%s, but it is %s: dewar cron resume", j.Cron, j.CronHeld)
 	}
-	return strings.Replace(j.Due, ", next run at ", ", next at ", 1)
+	if j.NextRun.IsZero() {
+		return j.Due
+	}
+	return j.Cron + ", next at " + j.NextRun.Format("2006-01-02 15:04 -07:00")
 }
 
-var rolloutCounts = regexp.MustCompile(`^(update to revision .* of \d+) instances? (updated|rolled back)$`)
-
-// formatRollout formats the scheduler's description of an update or restart in progress.
-func formatRollout(description string) string {
-	match := rolloutCounts.FindStringSubmatch(description)
-	if match == nil {
-		return description
+// formatRollout describes the update or restart in progress. Only an update that has skipped no instance
+// has a fixed text.
+func formatRollout(j *v1.JobStatus) string {
+	p := j.UpdateProgress
+	if p == nil || p.Skipped > 0 {
+		return j.Rolling
 	}
-	return match[1] + " instances are " + doneLabel(match[2] == "rolled back")
+	return fmt.Sprintf("update to revision %d: %s, %d of %d instances are %s", p.Revision, p.Status, p.Done, p.Instances, doneLabel(p.RollingBack))
 }
 
 // doneLabel returns the label of the instances that an update has finished with.

@@ -15,8 +15,9 @@ func TestFixedText(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.Local)
 	status := &v1.JobStatus{
 		Job:     v1.Job{Key: "www/prod/web", Service: true, Instances: 1, Revision: 1, Created: now.Add(-5 * time.Second), Tasks: map[string]int{v1.TaskRunning: 1}, Health: &v1.JobHealth{}},
-		Contact: "a@b", SLA: &v1.SLA{Window: 5, Uptime: 0.5, Start: 2}, Rolling: "update to revision 2: ROLLING_FORWARD, 0 of 1 instance updated",
-		Each: []v1.Instance{{Task: &v1.Task{Status: v1.TaskRunning, Host: "h1", Since: now.Add(-3 * time.Second), Ports: map[string]int{"http": 80}}}},
+		Contact: "a@b", SLA: &v1.SLA{Window: 5, Uptime: 0.5, Start: 2}, Rolling: "any wording",
+		UpdateProgress: &v1.UpdateProgress{Revision: 2, Status: v1.UpdateRollingForward, Instances: 1},
+		Each:           []v1.Instance{{Task: &v1.Task{Status: v1.TaskRunning, Host: "h1", Since: now.Add(-3 * time.Second), Ports: map[string]int{"http": 80}}}},
 	}
 	update := &v1.Update{Job: "www/prod/web", Revision: 2, Status: v1.UpdateRollingForward, Touched: 1, Failed: 1,
 		Steps: []v1.UpdateStep{{At: now, By: "ada", Status: v1.UpdateRollingForward}}, Failures: []v1.UpdateFailure{{At: now, Task: "t", Message: "m"}}}
@@ -47,6 +48,20 @@ its schedule is paused: dewar cron resume j
 `
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the text changed (-want +got):\n%s", diff)
+	}
+}
+
+// A scheduler of 0.15 sends only the sentences.
+func TestStatusWithOnlySentences(t *testing.T) {
+	status := &v1.JobStatus{
+		Rolling: "update to revision 2: ROLLING_FORWARD, 0 of 1 instance updated",
+		Due:     "0 3 * * *, next run at 2026-01-02 03:00 +02:00",
+	}
+	if got := formatRollout(status); got != status.Rolling {
+		t.Errorf("formatRollout() = %q, want %q", got, status.Rolling)
+	}
+	if got := formatSchedule(status); got != status.Due {
+		t.Errorf("formatSchedule() = %q, want %q", got, status.Due)
 	}
 }
 

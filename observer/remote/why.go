@@ -5,31 +5,31 @@ import (
 	"encoding/json"
 	"net/http"
 
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/why"
 )
 
 const whyPath = "/v1/why"
 
-// whyResponse is the response from whyPath.
-type whyResponse struct {
-	Explanation string `json:"explanation"`
-	Operational bool   `json:"operational"`
+// Explanation is the response from whyPath.
+type Explanation struct {
+	Text        string      `json:"explanation"` // what "dewar why" prints; empty if the executor has not created its task
+	Operational bool        `json:"operational"` // false if the host finds a problem
+	Repeats     []v1.Repeat `json:"repeats,omitempty"`
 }
 
-// ExplainTask returns what "dewar why" prints on host for the latest container of an executor, and
-// why.Explanation.Operational. The explanation is empty if the executor has not created its task.
-// It can describe any process or file of the host. Only ctx limits the duration.
-func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
-	var response whyResponse
-	err = c.post(ctx, host, whyPath, container, decodeInto(&response))
-	return response.Explanation, response.Operational, err
+// ExplainTask explains the latest container of an executor on host. The explanation can describe any process
+// or file of the host. Only ctx limits the duration.
+func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir.Container) (Explanation, error) {
+	var response Explanation
+	err := c.post(ctx, host, whyPath, container, decodeInto(&response))
+	return response, err
 }
 
 // ExplainTask explains a task. It returns as soon as ctx is done.
-func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error) {
-	response, err := readUntilDone(ctx, func() (whyResponse, error) { return explainTask(l.workDir(host), container) })
-	return response.Explanation, response.Operational, err
+func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (Explanation, error) {
+	return readUntilDone(ctx, func() (Explanation, error) { return explainTask(l.workDir(host), container) })
 }
 
 // readUntilDone returns the result of read, or an error as soon as ctx is done. Reading files cannot be canceled.
@@ -60,13 +60,13 @@ func whyHandler(workDir string) http.Handler {
 	})
 }
 
-func explainTask(workDir string, c taskdir.Container) (whyResponse, error) {
+func explainTask(workDir string, c taskdir.Container) (Explanation, error) {
 	v, err := readStartedTask(workDir, c)
 	if v == nil {
-		return whyResponse{}, err
+		return Explanation{}, err
 	}
 	e := why.ExplainForCluster(v)
-	return whyResponse{Explanation: e.String(), Operational: e.Operational}, nil
+	return Explanation{Text: e.String(), Operational: e.Operational, Repeats: e.Repeats()}, nil
 }
 
 // readStartedTask returns nil without an error if the executor has not created its task. The executor reports why.

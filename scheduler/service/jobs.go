@@ -156,6 +156,10 @@ func (s *Service) JobStatus(p Principal, key fsm.Key) (v1.JobStatus, error) {
 		SLA: SLAOf(v.Job, v.allTasks, time.Now()), Each: []v1.Instance{}, Cursor: formatCursor(v.cursor), RestartBudget: v.budget,
 		RestartFailure: convertRestartFailure(v.RestartFailure), OtherRevisions: v.others, Warning: v.warning, Time: time.Now().UTC(),
 	}
+	out.UpdateProgress = updateProgress(v.Update)
+	if times, _ := nextRuns(v.Job, time.Now(), 1); len(times) > 0 { // Due has the error
+		out.NextRun = times[0]
+	}
 	if v.Rolling != nil {
 		out.RestartRemaining = slices.Sorted(slices.Values(v.Rolling.Remaining))
 	}

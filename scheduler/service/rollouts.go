@@ -19,20 +19,39 @@ import (
 func describeRollout(s *fsm.State, j *fsm.Job) string {
 	switch u, r := j.Update, j.Rolling; {
 	case u != nil:
-		outcome := "updated"
-		if u.IsRollingBack() {
-			outcome = "rolled back"
-		}
-		if len(u.Skipped) > 0 {
-			outcome += fmt.Sprintf(", %d skipped", len(u.Skipped))
-		}
-		return fmt.Sprintf("update to revision %d: %s, %d of %s %s", u.Revision, u.Status, u.Next-u.InFlight-u.Failed, text.Count(len(u.Order), "instance"), outcome)
+		return describeUpdateProgress(updateProgress(u))
 	case r != nil:
 		return fmt.Sprintf("%s; %s to go", r.Reason, text.Count(len(r.Remaining), "more instance"))
 	case query.AwaitsHostCount(s, j):
 		return "adding an instance for each eligible host"
 	}
 	return ""
+}
+
+// updateProgress returns the progress of an update, or nil if u is nil.
+func updateProgress(u *fsm.Update) *v1.UpdateProgress {
+	if u == nil {
+		return nil
+	}
+	return &v1.UpdateProgress{
+		Revision:    u.Revision,
+		Status:      string(u.Status),
+		RollingBack: u.IsRollingBack(),
+		Instances:   len(u.Order),
+		Done:        u.Next - u.InFlight - u.Failed,
+		Skipped:     len(u.Skipped),
+	}
+}
+
+func describeUpdateProgress(p *v1.UpdateProgress) string {
+	outcome := "updated"
+	if p.RollingBack {
+		outcome = "rolled back"
+	}
+	if p.Skipped > 0 {
+		outcome += fmt.Sprintf(", %d skipped", p.Skipped)
+	}
+	return fmt.Sprintf("update to revision %d: %s, %d of %s %s", p.Revision, p.Status, p.Done, text.Count(p.Instances, "instance"), outcome)
 }
 
 // rollbackCause returns why an update, which may be nil, is being rolled back: its first failure, or else the

@@ -133,10 +133,12 @@ func explainInstance(st *store.Store, v *jobView, i, ancestors int, held map[str
 		return v1.WhyInstance{Instance: i, Status: strings.ToUpper(string(inst.Wanted)), Since: v.Created, Details: []v1.Cause{explainNoTask(v.Job, i, inst)}}
 	}
 	causes := []v1.Cause{explainStatus(v.Job, inst, t, time.Now())}
+	causes[0].Heading = StatusHeading(t.Status, t.Host)
 	switch cause := held[t.ID]; {
 	case cause.Code == "":
 	case cause.Code != v1.CauseOverlap && t.Status == fsm.TaskPending: // its last message announced the preemption
-		cause.Message = string(t.Status) + ": " + cause.Message
+		cause.Heading = string(t.Status)
+		cause.Message = cause.Heading + ": " + cause.Message
 		causes[0] = cause
 	default:
 		causes = append(causes, cause)

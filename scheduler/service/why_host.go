@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/observer/remote"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -20,9 +21,7 @@ const (
 
 // TaskExplainer explains tasks on their hosts.
 type TaskExplainer interface {
-	// ExplainTask returns the output of "dewar why", or "" if the host knows nothing about the
-	// task yet. operational is false if the host finds a problem.
-	ExplainTask(ctx context.Context, host string, container taskdir.Container) (explanation string, operational bool, err error)
+	ExplainTask(ctx context.Context, host string, container taskdir.Container) (remote.Explanation, error)
 }
 
 // inspection is a task to explain on its host, and the result.
@@ -120,11 +119,14 @@ func (s *Service) inspectTask(ctx context.Context, p Principal, i *inspection) e
 		return errors.New("access to observers is not configured")
 	}
 	i.asked = true
-	explanation, operational, err := s.config.Explainer.ExplainTask(ctx, i.Host, i.container)
+	explanation, err := s.config.Explainer.ExplainTask(ctx, i.Host, i.container)
 	if err != nil {
 		return err
 	}
-	i.Explanation = text.Truncate(explanation, maxExplanationSize)
-	i.operational = operational
+	i.Explanation = text.Truncate(explanation.Text, maxExplanationSize)
+	if len(explanation.Text) <= maxExplanationSize { // the repeats are parts of the text, so this limits them too
+		i.Repeats = explanation.Repeats
+	}
+	i.operational = explanation.Operational
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -14,15 +15,15 @@ import (
 // fakeHosts stands in for the observers. host1 is unreachable, and host2 and host3 find a problem.
 type fakeHosts struct{ requests atomic.Int32 }
 
-func (f *fakeHosts) ExplainTask(_ context.Context, host string, _ taskdir.Container) (string, bool, error) {
+func (f *fakeHosts) ExplainTask(_ context.Context, host string, _ taskdir.Container) (remote.Explanation, error) {
 	f.requests.Add(1)
 	switch host {
 	case "host1":
-		return "", false, errors.New("connection refused")
+		return remote.Explanation{}, errors.New("connection refused")
 	case "host2", "host3":
-		return "web is suspended\x1b[2J\n  fix: continue it\n", false, nil
+		return remote.Explanation{Text: "web is suspended\x1b[2J\n  fix: continue it\n"}, nil
 	}
-	return "1 running\n", true, nil
+	return remote.Explanation{Text: "1 running\n", Operational: true}, nil
 }
 
 func TestInspect(t *testing.T) {

@@ -111,8 +111,8 @@ func (p *instancePage) orderCauses(instance *v1.WhyInstance, e taskExplainer) []
 				last = append(last, cause.Message)
 			}
 		default:
-			if rest, ok := cutStatusHeading(cause.Message, t); ok {
-				status = rest
+			if cause.Heading == service.StatusHeading(t.Status, t.Host) { // the top of the page has that
+				status = withoutMesosReason(cause.WithoutHeading(), t)
 			} else {
 				last = append(last, cause.Message)
 			}
@@ -158,13 +158,6 @@ func (p *instancePage) explainPrevious() string {
 		heading = fmt.Sprintf("%s on %s at %s", heading, t.Host, formatTime(t.Since()))
 	}
 	return strings.TrimSuffix(heading+": "+message, ": ")
-}
-
-// cutStatusHeading returns a cause without the status and host of t, which the top of the page has. It
-// reports whether the cause began with those.
-func cutStatusHeading(cause string, t *fsm.Task) (rest string, found bool) {
-	rest, found = strings.CutPrefix(cause, service.StatusHeading(t.Status, t.Host))
-	return withoutMesosReason(strings.TrimLeft(rest, ":; "), t), found
 }
 
 // withoutMesosReason removes the name of Mesos' reason from a sentence about the status of t. If there is

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -28,7 +27,7 @@ func formatInspections(w *v1.Why, above string) string {
 	shown, others := selectReports(w)
 	for _, i := range shown {
 		fmt.Fprintf(&b, "on %s, \"dewar why\" reports for instance %d:\n", text.Printable(i.Host), i.Instance)
-		for _, line := range withoutRepeats(i.Explanation, above) {
+		for _, line := range withoutRepeats(i, above) {
 			fmt.Fprintf(&b, "  %s\n", text.Printable(line))
 		}
 	}
@@ -51,31 +50,28 @@ func formatInspections(w *v1.Why, above string) string {
 	return b.String() + text.Printable(advice) + "\n"
 }
 
-var (
-	// checkStopHeadingRE matches the first line of a host's report on a run that a check has stopped. It
-	// captures the task, the check, its error without the phase of the probe, and the stop.
-	checkStopHeadingRE = regexp.MustCompile(`^(\S+ \S+: )(check \S+ is unhealthy): (?:\w+: )?(.*); (\S+ was stopped.*)$`)
-
-	// outputRowRE matches the first line that a host's report quotes from a stream, and captures it without
-	// its notes.
-	outputRowRE = regexp.MustCompile(`^  std(?:err|out): +(.*?)(?:  \[[^]]*\])*$`)
-)
-
-// withoutRepeats returns the lines of a host's report, without the failure of a check and the single line of
-// output that the text above has already. Hosts of any release send only text, so what is not recognized stays.
-func withoutRepeats(report, above string) (kept []string) {
-	lines := strings.Split(strings.TrimSuffix(report, "\n"), "\n")
-	for i, line := range lines {
-		if m := checkStopHeadingRE.FindStringSubmatch(line); m != nil && strings.Contains(above, m[2]) && strings.Contains(above, m[3]) {
-			line = m[1] + m[4]
+// withoutRepeats returns the lines of a host's report, without what the text above has already.
+func withoutRepeats(inspection v1.Inspection, above string) (kept []string) {
+	for n, line := range strings.Split(strings.TrimSuffix(inspection.Explanation, "\n"), "\n") {
+		i := slices.IndexFunc(inspection.Repeats, func(r v1.Repeat) bool { return r.Line == n && isRepeated(r, above) })
+		switch {
+		case i < 0:
+			kept = append(kept, line)
+		case inspection.Repeats[i].Rest != "":
+			kept = append(kept, inspection.Repeats[i].Rest)
 		}
-		isContinued := i+1 < len(lines) && strings.HasPrefix(lines[i+1], "   ")
-		if m := outputRowRE.FindStringSubmatch(line); m != nil && !isContinued && QuotesOutput(above, m[1]) {
-			continue
-		}
-		kept = append(kept, line)
 	}
 	return kept
+}
+
+// isRepeated reports whether the text above has all the facts of r.
+func isRepeated(r v1.Repeat, above string) bool {
+	for _, phrase := range r.Phrases {
+		if !strings.Contains(above, phrase) {
+			return false
+		}
+	}
+	return r.Output == "" || QuotesOutput(above, r.Output)
 }
 
 // selectReports returns the first problem of a listed instance and of a ready one, and the other

@@ -43,11 +43,16 @@ func TestWhyOmitsWhatHostRepeats(t *testing.T) {
   stdout: ready
   logs:   dewar job logs web-0
 `
+	repeats := []v1.Repeat{
+		{Line: 0, Phrases: []string{"check web/up is unhealthy", "HTTP status 502"}, Rest: "web-0 ACTIVE: web was stopped after running for 4s"},
+		{Line: 1, Output: "no backend"},
+		{Line: 2, Output: "ready"},
+	}
 	explain := func(cause string) string {
 		return Why(&v1.Why{
 			Job:         "www/prod/web",
 			Instances:   []v1.WhyInstance{{Causes: []string{cause}}},
-			Inspections: []v1.Inspection{{Host: "a1", Explanation: report}},
+			Inspections: []v1.Inspection{{Host: "a1", Explanation: report, Repeats: repeats}},
 		})
 	}
 	got := explain(`check web/up is unhealthy: 3 consecutive failures; last probe: HTTP status 502: "no backend"`)

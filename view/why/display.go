@@ -20,7 +20,7 @@ func (e *Explanation) DisplayDetails() (details []Detail) {
 		if e.hasErrorInCause(f) {
 			f.shortText = taskview.CheckReport{ID: f.check.ID, State: f.check.State}.String()
 		}
-		details = append(details, Detail{Label: f.label, Text: cmp.Or(f.shortText, f.text), Evidence: f.evidence})
+		details = append(details, Detail{Label: f.label, Text: cmp.Or(f.shortText, f.text), Evidence: f.evidence, outputLine: f.line})
 	}
 	return details
 }
@@ -50,16 +50,11 @@ func (e *Explanation) String() string { return e.format(e.DisplayDetails()) }
 
 func (e *Explanation) format(details []Detail) string {
 	var b strings.Builder
-	heading := strings.TrimSpace(e.ID + " " + string(e.State))
-	b.WriteString(text.Printable(heading+": "+e.Cause) + "\n")
+	b.WriteString(e.formatHeading(e.Cause) + "\n")
 	var rows format.Table
 	for _, d := range details {
-		lines := []string{d.Text}
-		if isOutput(d.Label) {
-			lines = strings.Split(d.Text, "\n")
-		}
 		label := d.Label + ":"
-		for _, line := range lines {
+		for _, line := range d.lines() {
 			rows = append(rows, []string{label, line})
 			label = ""
 		}
@@ -72,4 +67,17 @@ func (e *Explanation) format(details []Detail) string {
 		b.WriteString(strings.TrimRight(fmt.Sprintf("  %-*s %s", width, row[0], text.Printable(row[1])), " ") + "\n")
 	}
 	return b.String()
+}
+
+// formatHeading returns the first line of String, with the given cause.
+func (e *Explanation) formatHeading(cause string) string {
+	return text.Printable(strings.TrimSpace(e.ID+" "+string(e.State)) + ": " + cause)
+}
+
+// lines returns the text of each line that String has for a detail.
+func (d Detail) lines() []string {
+	if isOutput(d.Label) {
+		return strings.Split(d.Text, "\n")
+	}
+	return []string{d.Text}
 }

@@ -118,13 +118,13 @@ func TestUndoneTaskStatesFailureOnce(t *testing.T) {
 	}
 }
 
-// "dewar job why" recognizes what a host's report repeats by its text.
-func TestJobWhyRecognizesReport(t *testing.T) {
+func TestJobWhyOmitsRepeats(t *testing.T) {
 	const line = "dialing backend: dial tcp 127.0.0.1:29362: connect: connection refused"
 	failure := v1.ProcessFailure{Process: "web", Exit: "exited with status 0: check web/up is unhealthy: last probe: HTTP status 502", Output: caddyError}
+	e := Explain(caddyTask(t), AllProcesses, TaskOnly)
 	got := jobs.Why(&v1.Why{
 		Instances:   []v1.WhyInstance{{Causes: []string{failure.String()}}},
-		Inspections: []v1.Inspection{{Explanation: Explain(caddyTask(t), AllProcesses, TaskOnly).String()}},
+		Inspections: []v1.Inspection{{Explanation: e.String(), Repeats: e.Repeats()}},
 	})
 	if strings.Count(got, line) != 1 || strings.Count(got, "is unhealthy") != 1 || !strings.Contains(got, "web was stopped") {
 		t.Errorf("want the check's failure, the error and the stop once each:\n%s", got)

@@ -71,6 +71,8 @@ type Detail struct {
 	Text  string `json:"text"` // has several lines only if it is the output of a process
 
 	Evidence Evidence `json:"-"` // set if Text ends with the directory of saved evidence; only in DisplayDetails
+
+	outputLine string // see fact.line; only in DisplayDetails
 }
 
 // Evidence identifies evidence that was saved for a run.

@@ -1,10 +1,18 @@
 package v1
 
+import "strings"
+
 // Cause is one line of the explanation of an instance or a job.
 type Cause struct {
 	Code     string   `json:"code"`               // stable; later versions may add codes
 	Message  string   `json:"message"`            // for display; its wording may change
 	Commands []string `json:"commands,omitempty"` // command lines that address the cause, to be run in order; words are separated by spaces and never quoted
+	Heading  string   `json:"heading,omitempty"`  // the beginning of the message, if that only names the status and host of the instance's task
+}
+
+// WithoutHeading returns the message for a view that shows the status and host elsewhere. It may be empty.
+func (c Cause) WithoutHeading() string {
+	return strings.TrimLeft(strings.TrimPrefix(c.Message, c.Heading), ":; ")
 }
 
 // Codes for the status. Each explanation of an instance has one, unless a more specific cause

@@ -42,6 +42,9 @@ type JobStatus struct {
 	Each    []Instance `json:"each"`              // the instances, in order
 	Cursor  string     `json:"cursor"`            // position in the event stream at which this status was read
 
+	UpdateProgress *UpdateProgress `json:"update_progress,omitempty"` // set while an update is in progress
+	NextRun        time.Time       `json:"next_run,omitzero"`         // the next scheduled time of a cron job, in its time zone
+
 	RestartBudget *RestartBudget `json:"restart_budget,omitempty"` // set for a job with a restart_budget
 
 	RestartFailure *RestartFailure `json:"restart_failure,omitempty"` // set from the early end of a restart until the job is next changed
@@ -55,6 +58,16 @@ type JobStatus struct {
 	Warning string `json:"warning,omitempty"`  // a risk in how the job is deployed, for display
 
 	Time time.Time `json:"time,omitzero"` // when this status was read, on the scheduler's clock
+}
+
+// UpdateProgress is how far an update or its rollback has come.
+type UpdateProgress struct {
+	Revision    int    `json:"revision"`
+	Status      string `json:"status"` // as in Update
+	RollingBack bool   `json:"rolling_back,omitempty"`
+	Instances   int    `json:"instances"`         // number of instances to update, or to roll back
+	Done        int    `json:"done"`              // how many of those are done
+	Skipped     int    `json:"skipped,omitempty"` // number of instances that the update has skipped
 }
 
 // RestartFailure describes a rolling restart that has ended early.
@@ -173,7 +186,7 @@ type Done struct {
 type Diff struct {
 	Job   string   `json:"job"`
 	New   bool     `json:"new"`   // whether the job does not exist yet
-	Lines []string `json:"lines"` // one line per difference
+	Lines []string `json:"lines"` // one line per difference, which begins with the name of the field and a colon
 
 	Warning string       `json:"warning,omitempty"` // what the user should know before updating the job, for display
 	Scripts []ScriptDiff `json:"scripts,omitempty"` // the full text of the changed command lines that have several lines
@@ -224,6 +237,17 @@ type Inspection struct {
 	Host        string `json:"host"`
 	Explanation string `json:"explanation,omitempty"` // output of "dewar why"; requires a deploy token that is not limited to roles
 	Error       string `json:"error,omitempty"`
+
+	Repeats []Repeat `json:"repeats,omitempty"` // lines of the explanation that may repeat the scheduler's causes
+}
+
+// Repeat is a line of a host's explanation that adds little or nothing for a reader who has seen its phrases, or
+// its output.
+type Repeat struct {
+	Line    int      `json:"line"`              // counted from 0
+	Phrases []string `json:"phrases,omitempty"` // what the line states
+	Output  string   `json:"output,omitempty"`  // the line of the task's output that it quotes
+	Rest    string   `json:"rest,omitempty"`    // the line without those; absent if nothing is left
 }
 
 // WhyInstance explains the status of one instance as a chain of causes, the most immediate
