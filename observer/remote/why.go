@@ -12,24 +12,30 @@ import (
 
 const whyPath = "/v1/why"
 
-// Explanation is the response from whyPath.
-type Explanation struct {
-	Text        string      `json:"explanation"` // what "dewar why" prints; empty if the executor has not created its task
-	Operational bool        `json:"operational"` // false if the host finds a problem
+// whyResponse is the response from whyPath.
+type whyResponse struct {
+	Explanation string      `json:"explanation"`
 	Repeats     []v1.Repeat `json:"repeats,omitempty"`
+	Operational bool        `json:"operational"`
 }
 
-// ExplainTask explains the latest container of an executor on host. The explanation can describe any process
-// or file of the host. Only ctx limits the duration.
-func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir.Container) (Explanation, error) {
-	var response Explanation
-	err := c.post(ctx, host, whyPath, container, decodeInto(&response))
-	return response, err
+func (r whyResponse) report() v1.Inspection {
+	return v1.Inspection{Explanation: r.Explanation, Repeats: r.Repeats}
+}
+
+// ExplainTask returns what "dewar why" prints on host for the latest container of an executor, with its repeats,
+// and why.Explanation.Operational. The explanation is empty if the executor has not created its task.
+// It can describe any process or file of the host. Only ctx limits the duration.
+func (c *Client) ExplainTask(ctx context.Context, host string, container taskdir.Container) (report v1.Inspection, operational bool, err error) {
+	var response whyResponse
+	err = c.post(ctx, host, whyPath, container, decodeInto(&response))
+	return response.report(), response.Operational, err
 }
 
 // ExplainTask explains a task. It returns as soon as ctx is done.
-func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (Explanation, error) {
-	return readUntilDone(ctx, func() (Explanation, error) { return explainTask(l.workDir(host), container) })
+func (l Local) ExplainTask(ctx context.Context, host string, container taskdir.Container) (report v1.Inspection, operational bool, err error) {
+	response, err := readUntilDone(ctx, func() (whyResponse, error) { return explainTask(l.workDir(host), container) })
+	return response.report(), response.Operational, err
 }
 
 // readUntilDone returns the result of read, or an error as soon as ctx is done. Reading files cannot be canceled.
@@ -60,13 +66,13 @@ func whyHandler(workDir string) http.Handler {
 	})
 }
 
-func explainTask(workDir string, c taskdir.Container) (Explanation, error) {
+func explainTask(workDir string, c taskdir.Container) (whyResponse, error) {
 	v, err := readStartedTask(workDir, c)
 	if v == nil {
-		return Explanation{}, err
+		return whyResponse{}, err
 	}
 	e := why.ExplainForCluster(v)
-	return Explanation{Text: e.String(), Operational: e.Operational, Repeats: e.Repeats()}, nil
+	return whyResponse{Explanation: e.String(), Repeats: e.Repeats(), Operational: e.Operational}, nil
 }
 
 // readStartedTask returns nil without an error if the executor has not created its task. The executor reports why.

@@ -18,7 +18,7 @@ func TestExplainTaskOnHungDisk(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() {
-		_, err := Local(hung.Dir).ExplainTask(ctx, "host", taskdir.Container{Agent: "a", Framework: "f", Executor: "e"})
+		_, _, err := Local(hung.Dir).ExplainTask(ctx, "host", taskdir.Container{Agent: "a", Framework: "f", Executor: "e"})
 		done <- err
 	}()
 	hung.WaitForRequest(t)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/observer/remote"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -21,7 +20,9 @@ const (
 
 // TaskExplainer explains tasks on their hosts.
 type TaskExplainer interface {
-	ExplainTask(ctx context.Context, host string, container taskdir.Container) (remote.Explanation, error)
+	// ExplainTask returns a report with only Explanation and Repeats. It is empty if the host knows nothing
+	// about the task yet. operational is false if the host finds a problem.
+	ExplainTask(ctx context.Context, host string, container taskdir.Container) (report v1.Inspection, operational bool, err error)
 }
 
 // inspection is a task to explain on its host, and the result.
@@ -119,14 +120,14 @@ func (s *Service) inspectTask(ctx context.Context, p Principal, i *inspection) e
 		return errors.New("access to observers is not configured")
 	}
 	i.asked = true
-	explanation, err := s.config.Explainer.ExplainTask(ctx, i.Host, i.container)
+	report, operational, err := s.config.Explainer.ExplainTask(ctx, i.Host, i.container)
 	if err != nil {
 		return err
 	}
-	i.Explanation = text.Truncate(explanation.Text, maxExplanationSize)
-	if len(explanation.Text) <= maxExplanationSize { // the repeats are parts of the text, so this limits them too
-		i.Repeats = explanation.Repeats
+	i.Explanation = text.Truncate(report.Explanation, maxExplanationSize)
+	if len(report.Explanation) <= maxExplanationSize { // the repeats are parts of the text, so this limits them too
+		i.Repeats = report.Repeats
 	}
-	i.operational = explanation.Operational
+	i.operational = operational
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/dewarhq/dewar/observer/remote"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/jobs"
 )
@@ -15,15 +15,16 @@ import (
 // fakeHosts stands in for the observers. host1 is unreachable, and host2 and host3 find a problem.
 type fakeHosts struct{ requests atomic.Int32 }
 
-func (f *fakeHosts) ExplainTask(_ context.Context, host string, _ taskdir.Container) (remote.Explanation, error) {
+func (f *fakeHosts) ExplainTask(_ context.Context, host string, _ taskdir.Container) (v1.Inspection, bool, error) {
 	f.requests.Add(1)
 	switch host {
 	case "host1":
-		return remote.Explanation{}, errors.New("connection refused")
+		return v1.Inspection{}, false, errors.New("connection refused")
 	case "host2", "host3":
-		return remote.Explanation{Text: "web is suspended\x1b[2J\n  fix: continue it\n"}, nil
+		return v1.Inspection{Explanation: "web is suspended\x1b[2J\n  fix: continue it\n"}, false, nil
 	}
-	return remote.Explanation{Text: "1 running\n", Operational: true}, nil
+	repeats := []v1.Repeat{{Line: 1, Phrases: []string{"RUNNING on " + host}}}
+	return v1.Inspection{Explanation: "1 running\n  state: RUNNING on " + host + "\n", Repeats: repeats}, true, nil
 }
 
 func TestInspect(t *testing.T) {
