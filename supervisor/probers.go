@@ -12,7 +12,6 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/socket"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
-	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 )
@@ -24,6 +23,8 @@ type proberFactory struct {
 	tree    func() *cgroup.Tree // returns nil without cgroups
 	shimPid func() int
 	runner  *command.Runner // created lazily
+
+	exitedSecrets exitedSecrets
 
 	// resized is the machine's Resized, for the goroutines that run check commands.
 	resized atomic.Pointer[map[string]task.Resources]
@@ -86,33 +87,6 @@ func (f *proberFactory) forCommand(id task.RunID, c *task.Check) healthcheck.Pro
 
 		SecretsToMask: f.secretsToMask(id),
 	})
-}
-
-// secretsToMask returns a function that gets from the shim the secrets which a check of a run must not quote, or
-// nil if there are none. Any process may respond to a check of the task, so that masks the secrets of all.
-func (f *proberFactory) secretsToMask(id task.RunID) func() [][]byte {
-	var names []string
-	for i := range f.launch.Task.Processes {
-		p := &f.launch.Task.Processes[i]
-		isTarget := id.Process == "" || id.Process == p.Name
-		if isTarget && len(p.Secrets)+len(p.SecretFiles) > 0 {
-			names = append(names, p.Name)
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	dir := f.launch.dir
-	shim := f.shimPid()
-	return func() (values [][]byte) {
-		for _, name := range names {
-			if run, err := latestRun(dir, name); err == nil { // otherwise the process has not started
-				kept, _ := client.ReadSecrets(dir, shim, run) // the shim drops them once the run's exit is recorded
-				values = append(values, kept...)
-			}
-		}
-		return values
-	}
 }
 
 // syncLimits makes later probes use the task's current limits. It must precede the first probe.

@@ -68,6 +68,7 @@ func (s *supervisor) applyLiveStatus(id task.RunID, run machine.Run, status prot
 		}
 		ended := s.machine.ExitRecord(now(), e)
 		ended.Lingered = status.Lingered
+		s.probers.keepSecrets(id)
 		if ended.State == machine.RunFailed && e.Error == "" {
 			if output, ok := s.launch.failedOutput(id, s.shim.greeting().ShimPid); ok {
 				ended.Tail, ended.StdoutTail = output.tails(run, status)

@@ -32,7 +32,7 @@ type failedOutput struct {
 // is false if the run had secrets and the shim has not kept them, so that its output cannot be masked.
 func (l *launchedTask) failedOutput(id task.RunID, shimPid int) (o failedOutput, ok bool) {
 	o = failedOutput{launch: l, id: id}
-	if p := l.processes[id.Process]; len(p.Secrets)+len(p.SecretFiles) == 0 {
+	if !hasSecrets(l.processes[id.Process]) {
 		return o, true
 	}
 	values, err := client.ReadSecrets(l.dir, shimPid, id)

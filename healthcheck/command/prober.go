@@ -60,7 +60,11 @@ func (p *prober) maskSecrets(output []byte, otherSecrets [][]byte) []byte {
 	}
 	values := slices.Concat(p.cmd.Secrets, otherSecrets)
 	if p.cmd.SecretsToMask != nil {
-		values = slices.Concat(values, p.cmd.SecretsToMask())
+		kept, complete := p.cmd.SecretsToMask()
+		if !complete && p.cmd.Secrets == nil { // otherwise the command has got the values of its only target
+			return []byte(mask.Withheld)
+		}
+		values = slices.Concat(values, kept)
 	}
 	if len(output) < cmp.Or(p.cmd.TailSize, defaultTailSize) {
 		return []byte(mask.New(values).Mask(string(output)))

@@ -78,7 +78,7 @@ func TestProbeRevealsNothing(t *testing.T) {
 	f := newFixture(t, nil)
 	var secret string
 	c := f.shell("c", "cat output; exit 1")
-	c.SecretsToMask = func() [][]byte { return [][]byte{[]byte(secret)} }
+	c.SecretsToMask = func() ([][]byte, bool) { return [][]byte{[]byte(secret)}, true }
 	prober := f.Prober(c)
 	defer prober.Close()
 	rapid.Check(t, func(t *rapid.T) {

@@ -14,12 +14,13 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/healthcheck/socket"
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/leaky"
 )
 
 func withSecret(value string) socket.ProcessContext {
-	return socket.ProcessContext{SecretsToMask: func() [][]byte { return [][]byte{[]byte(value)} }}
+	return socket.ProcessContext{SecretsToMask: func() ([][]byte, bool) { return [][]byte{[]byte(value)}, true }}
 }
 
 func TestResultRevealsNothing(t *testing.T) {
@@ -52,14 +53,23 @@ func TestPassingProbeNeedsNoSecrets(t *testing.T) {
 	tcp := tcpCheck(serve(t, func(c net.Conn) { _, _ = io.WriteString(c, value) }))
 	tcp.TCP.Send = "\r\n"
 	tcp.TCP.Expect = value
-	process := socket.ProcessContext{SecretsToMask: func() [][]byte {
+	process := socket.ProcessContext{SecretsToMask: func() ([][]byte, bool) {
 		t.Error("a passing probe has read the secrets")
-		return nil
+		return nil, true
 	}}
 	for _, c := range []*task.Check{web, tcp} {
 		if result := probeIn(t, c, process, 10*time.Second); result.Outcome != judge.OK || result.Excerpt != "" {
 			t.Errorf("got %+v, want a success without an excerpt", result)
 		}
+	}
+}
+
+func TestResponseIsWithheldWithoutAllSecrets(t *testing.T) {
+	check := httpCheck(serveRaw(t, "HTTP/1.1 500 Internal Server Error\r\n\r\nwrong password kettle-4471"))
+	process := socket.ProcessContext{SecretsToMask: func() ([][]byte, bool) { return nil, false }}
+	result := probeIn(t, check, process, 10*time.Second)
+	if result.Excerpt != mask.Withheld || !strings.Contains(result.Reason, "500") {
+		t.Errorf("got %+v, want the status without the body", result)
 	}
 }
 

@@ -12,6 +12,9 @@ import (
 // or a user name, would match too much ordinary text.
 const MinLength = 8
 
+// Withheld replaces all of an output that cannot be masked, because some of the values are unknown.
+const Withheld = "[withheld: may contain a secret]"
+
 // Secrets holds the values to mask. The zero value masks nothing.
 type Secrets struct{ values []string }
 
