@@ -1,4 +1,4 @@
-package mask
+package mask_test
 
 import (
 	"strings"
@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/test/support/leaky"
 )
 
@@ -24,14 +25,14 @@ func TestMask(t *testing.T) {
 		"colors elsewhere": {"kettle-44", "\x1b[31ma\x1b[0m", "\x1b[31ma\x1b[0m"},
 		"a URL":            {"https://db7", "GET https://db7/?key=1", "GET xxxxx://xxxxx/?key=1"},
 	} {
-		if got := New([][]byte{[]byte(c.value)}).Mask(c.output); got != c.want {
+		if got := mask.New([][]byte{[]byte(c.value)}).Mask(c.output); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
 func TestMaskOverlappingValues(t *testing.T) {
-	s := New([][]byte{[]byte("kettle-44"), []byte("kettle-44-plum"), []byte("plum-tree")})
+	s := mask.New([][]byte{[]byte("kettle-44"), []byte("kettle-44-plum"), []byte("plum-tree")})
 	if got := s.Mask("a kettle-44-plum-tree b"); got != "a xxxxx b" {
 		t.Errorf("got %q, want one replacement", got)
 	}
@@ -41,7 +42,7 @@ func TestMaskTailAfterAnyCut(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		log := leaky.Draw(t)
 		tail := log.Text[rapid.IntRange(0, len(log.Text)).Draw(t, "cut"):]
-		got := New([][]byte{[]byte(log.Secret)}).MaskTail(tail)
+		got := mask.New([][]byte{[]byte(log.Secret)}).MaskTail(tail)
 		leaky.CheckSecret(t, "the tail", got)
 		if strings.Count(got, "\n") != strings.Count(tail, "\n") {
 			t.Errorf("got %q, want as many lines as in %q", got, tail)

@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"pgregory.net/rapid"
+
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/leaky"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -26,7 +29,8 @@ func TestPagesAndNotificationsRevealNothing(t *testing.T) {
 	t.Setenv("DEWAR_SECRETS", dir)
 	h := newHost(t)
 	h.must(os.Mkdir(filepath.Join(dir, me.Username), 0o700))
-	for i, log := range leaky.Examples(10) {
+	logs := leaky.Sample(t, 10)
+	for i, log := range logs {
 		id := fmt.Sprint("leaky", i)
 		logPath := filepath.Join(dir, id+".log")
 		h.must(os.WriteFile(filepath.Join(dir, me.Username, id), []byte(log.Secret), 0o600))
@@ -48,4 +52,19 @@ processes: [{name: web, cmdline: 'cat %[1]s >&2; exit 1', secrets: {PASSWORD: %[
 			leaky.Check(t, path, tagRE.ReplaceAllString(h.waitForPage(path, want), ""))
 		}
 	}
+
+	// Pages read the log at each request, so one failed task is enough for many more logs.
+	token := h.signIn().User
+	logPath := task.Dir(filepath.Join(h.root, "leaky0")).Logs(task.RunID{Process: "web"}) + "/stderr"
+	rapid.Check(t, func(t *rapid.T) {
+		if err := os.WriteFile(logPath, []byte(logs[0].Redraw(t)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		path := rapid.SampledFrom([]string{"/tasks/leaky0", "/tasks/leaky0/processes/web"}).Draw(t, "page")
+		_, page := h.get(path, token)
+		if !strings.Contains(page, "stderr of web/0") {
+			t.Fatalf("%s quotes nothing:\n%s", path, page)
+		}
+		leaky.Check(t, path, tagRE.ReplaceAllString(page, ""))
+	})
 }

@@ -50,7 +50,7 @@ func TestReportsAndPagesOfJobRevealNothing(t *testing.T) {
 	f.waitFor("the scheduler", func() bool { _, err := f.ListJobs(t.Context(), ""); return err == nil })
 	c := f.newCLIUser()
 	c.dewar(0, "job", "run", file, "--bind", "works=true", "--bind", "log="+logPath)
-	for _, log := range leaky.Examples(3) {
+	for _, log := range leaky.Sample(t, 3) {
 		if err := errors.Join(os.WriteFile(secret, []byte(log.Secret), 0o600), os.WriteFile(logPath, []byte(log.Text), 0o600)); err != nil {
 			t.Fatal(err)
 		}

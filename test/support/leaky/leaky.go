@@ -8,11 +8,16 @@ package leaky
 import (
 	"fmt"
 	"strings"
+	"testing"
+	"time"
 	"unicode/utf16"
 
 	"pgregory.net/rapid"
 
+	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/test/support/soak"
 )
 
 const (
@@ -34,6 +39,19 @@ type Log struct {
 // are long enough to be cut at any offset.
 func Draw(t *rapid.T) Log {
 	secret := drawValue(t, secretMark, `"`, `\`, "/", "<", " ", "\n", "\r\n", "é", "😀") + "-and-its-end"
+	return Log{Text: drawText(t, secret), Secret: secret + rapid.SampledFrom([]string{"", "\n"}).Draw(t, "ending")}
+}
+
+// Redraw returns another Text with the same Secret, for a task that has already been started with that.
+func (l Log) Redraw(t *rapid.T) string { return drawText(t, strings.TrimSuffix(l.Secret, "\n")) }
+
+// Stored returns what a supervisor records if a run exits after it has written the log.
+func (l Log) Stored() string {
+	run := logscan.Run{Secrets: mask.New([][]byte{[]byte(l.Secret)}), ExitedByItself: true}
+	return logscan.QuoteRun(run, logscan.Log{End: logscan.SplitLines(l.Text, time.Now())})[0].Stored()
+}
+
+func drawText(t *rapid.T, secret string) string {
 	var lines []string
 	for range rapid.IntRange(1, 4).Draw(t, "lines") {
 		line := drawLine(t, secret)
@@ -45,14 +63,15 @@ func Draw(t *rapid.T) Log {
 			lines = append(lines, "INFO stopping")
 		}
 	}
-	return Log{Secret: secret + rapid.SampledFrom([]string{"", "\n"}).Draw(t, "ending"), Text: strings.Join(lines, "\n") + "\n"}
+	return strings.Join(lines, "\n") + "\n"
 }
 
-// Examples returns n logs that contain their secret, always the same ones, for tests that are too slow for
-// rapid.Check.
-func Examples(n int) (logs []Log) {
-	for seed := 0; len(logs) < n; seed++ {
-		if log := rapid.Custom(Draw).Example(seed); strings.Contains(log.Text, secretMark) {
+// Sample returns n results of Draw that contain their secret, for tests that are too slow for rapid.Check. Like
+// its cases, they depend on RAPID_SEED, and are random if that is unset.
+func Sample(t testing.TB, n int) (logs []Log) {
+	seeds := soak.NewRand(t)
+	for len(logs) < n {
+		if log := rapid.Custom(Draw).Example(seeds.Int()); strings.Contains(log.Text, secretMark) {
 			logs = append(logs, log)
 		}
 	}
