@@ -50,6 +50,9 @@ func (l Line) UndecodedKey() string { return keyOf(l.plain(), l.plain()) }
 // plain returns the text that a terminal would show.
 func (l Line) plain() string { return lastUpdate(text.StripEscapes(l.Text)) }
 
+// IsIndented reports whether the line continues a message, as a frame of a stack trace does.
+func (l Line) IsIndented() bool { return isIndented(l.plain()) }
+
 func (l Line) isBlank() bool { return strings.TrimSpace(l.plain()) == "" }
 
 func textsOf(lines []Line) (texts []string) {

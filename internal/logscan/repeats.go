@@ -52,7 +52,7 @@ func withoutDigits(s string) string {
 func FoldRepeats(lines []Line, keyOf func(Line) string) (folded []Line) {
 	positions := make(map[string]int) // in folded
 	for _, line := range slices.Backward(lines) {
-		if key := keyOf(line); key != "" && !isIndented(line.plain()) {
+		if key := keyOf(line); key != "" && !line.IsIndented() {
 			if position, ok := positions[key]; ok {
 				folded[position].Repeated = true
 				continue

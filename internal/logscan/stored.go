@@ -52,8 +52,7 @@ func linesWithError(lines []string, e finalError, oldLines int) string {
 // unchanged if that already has such a message, or ends with this one.
 func prependError(message, excerpt string) string {
 	const maxMessageBytes = 400
-	message, _ = ShortenJSON(Redact(message), maxMessageBytes)
-	message = withoutControls(text.TruncateMiddle(message, maxMessageBytes))
+	message = withoutControls(shortenLine(Redact(message), maxMessageBytes))
 	head := message + "\n" + Omission + "\n"
 	isRedundant := strings.HasSuffix(Redact(excerpt), message) || strings.Contains(excerpt, Omission)
 	if excerpt == "" || isRedundant {

@@ -92,7 +92,7 @@ func TestPeerIsNotQuotedToOtherReceivers(t *testing.T) {
 		quoted    bool
 	}{{"", notifyA, true}, {notifyA, notifyA, true}, {notifyA, notifyB, false}, {notifyA, "", false}} {
 		x := &explainer{view: writeTask(t, webTask+c.own, task.Launch{}, nil)}
-		x.explainPeer(&failure{}, writeTask(t, webTask+c.peer, task.Launch{}, nil), 80)
+		x.explainPeer(writeTask(t, webTask+c.peer, task.Launch{}, nil), 80)
 		x.insertPeers()
 		if got := x.String(); strings.Contains(got, "of task shop: ") != c.quoted {
 			t.Errorf("task with %q, peer with %q: got\n%s", c.own, c.peer, got)
@@ -151,7 +151,7 @@ func explainTakenPort(t *testing.T, shim int) string {
 	x := newExplainer(writeTask(t, webTask, task.Launch{}, nil), "", true, nil)
 	x.view.Shim = shim
 	x.view.Launch.Ports = map[string]int{"http": listenOnAnyPort(t)}
-	x.explainPeers(&failure{process: "web"})
+	x.explainPeers()
 	return x.String()
 }
 

@@ -4,24 +4,25 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"regexp"
+	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/view/format"
 )
 
 var tlsErrorRE = regexp.MustCompile(`(?i)(ssl|tls|x509|cert).*(handshake|verif|expired)`)
 
-// explainCertificates reports the expired certificates among the files that v was launched with
-// or names, if there is a TLS error. v is the failing task or a peer.
-func (x *explainer) explainCertificates(f *failure, v *taskdir.View) {
-	// A proxy logs the error once and then keeps logging requests, so old lines count.
-	if !tlsErrorRE.MatchString(f.errors + f.log) {
+// explainCertificates reports the expired certificates among the files that the task was launched with or
+// that its definitionText names, if there is a TLS error.
+func (x *explainer) explainCertificates(o *output, definition string) {
+	if !x.hasTLSError(o) {
 		return
 	}
+	v := x.view
 	seen := make(map[string]bool)
 	check := func(name, content string) {
-		if expiry := certificateExpiry(content); !seen[content] && !expiry.IsZero() && expiry.Before(f.end) {
+		if expiry := certificateExpiry(content); !seen[content] && !expiry.IsZero() && expiry.Before(o.end) {
 			x.addf("warning", "the certificate %s of task %s expired %s ago", name, v.ID, format.Duration(time.Unix(0, x.now.Wall).Sub(expiry)))
 		}
 		seen[content] = true
@@ -29,13 +30,23 @@ func (x *explainer) explainCertificates(f *failure, v *taskdir.View) {
 	for _, file := range v.Launch.Task.Files {
 		check(file.Path, file.Content)
 	}
-	definition := definitionText(v)
 	files := newPathReader(v)
 	for i := range v.State.Processes {
 		for _, path := range namedPaths(v, pathRE, v.State.Processes[i].Name, definition) {
 			check(path, files.readOnce(path))
 		}
 	}
+}
+
+// hasTLSError searches the explanation so far, which quotes the probes, and the output of a run. A proxy logs
+// the error once and then keeps logging requests, so old lines count.
+func (x *explainer) hasTLSError(o *output) bool {
+	for _, s := range o.streams {
+		if slices.ContainsFunc(s.Lines(), func(l logscan.Line) bool { return tlsErrorRE.MatchString(l.Text) }) {
+			return true
+		}
+	}
+	return tlsErrorRE.MatchString(x.format(x.Report().Details))
 }
 
 // certificateExpiry returns when a PEM file's leaf certificate or, in a CA bundle, its last valid

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/taskdir/usage"
 )
@@ -15,9 +16,8 @@ import (
 const maxNamedPaths = 500 // per text
 
 var (
-	pathRE      = regexp.MustCompile(`[\w./-]*\.[a-z]\w*`) // with an extension
-	anyPathRE   = regexp.MustCompile(`[\w./-]+`)
-	lockErrorRE = regexp.MustCompile(`(?i)\bf?lock|busy|already|another`)
+	pathRE    = regexp.MustCompile(`[\w./-]*\.[a-z]\w*`) // with an extension
+	anyPathRE = regexp.MustCompile(`[\w./-]+`)
 )
 
 // namedPaths returns the words of text that match a pattern, as absolute paths of a process.
@@ -58,17 +58,14 @@ func definitionText(v *taskdir.View) string {
 	return strings.Join(parts, ";")
 }
 
-// explainLocks names another process that holds an exclusive lock on a file that the failing
-// process has open or, after an error about a lock, names.
-func (x *explainer) explainLocks(f *failure) {
+// explainLocks names another process that holds an exclusive lock on a file that the members of a failing
+// run have open.
+func (x *explainer) explainLocks(members []proc.Stat) {
+	isMember := make(map[int]bool)
 	used := make(map[string]bool)
-	for _, pid := range f.pids {
-		forEachOpenFile(pid, func(path, _ string) { used[path] = true })
-	}
-	if lockErrorRE.MatchString(f.errors) {
-		for _, path := range namedPaths(x.view, pathRE, f.process, f.errors+"\n"+f.definition) {
-			used[path] = true
-		}
+	for _, s := range members {
+		isMember[s.Pid] = true
+		forEachOpenFile(s.Pid, func(path, _ string) { used[path] = true })
 	}
 	if len(used) == 0 {
 		return
@@ -76,7 +73,7 @@ func (x *explainer) explainLocks(f *failure) {
 	entries, _ := os.ReadDir("/proc") // on error, no holder is found
 	for _, e := range entries {
 		pid, err := strconv.Atoi(e.Name())
-		if err != nil || slices.Contains(f.pids, pid) {
+		if err != nil || isMember[pid] {
 			continue
 		}
 		// /proc/locks would not do: it names the process that took a lock, which may have exited.

@@ -21,7 +21,7 @@ const webTask = "processes: [{name: web, cmdline: x}]"
 
 func TestPeerOfAnotherUserIsOnlyNamed(t *testing.T) {
 	x := &explainer{view: writeTask(t, webTask, task.Launch{User: "www"}, nil)}
-	x.explainPeer(&failure{}, writeTask(t, webTask, task.Launch{User: "db"}, nil), 80)
+	x.explainPeer(writeTask(t, webTask, task.Launch{User: "db"}, nil), 80)
 	x.insertPeers()
 	if len(x.Report().Details) != 1 || x.Report().Details[0].Text != `port 80 of task shop; run "dewar why shop"` {
 		t.Errorf("got %v", x.Report().Details)

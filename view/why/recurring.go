@@ -90,8 +90,6 @@ func (x *explainer) readRecurrences(limit int) (all []recurrence) {
 // sourcePathRE matches a place such as lib/app.rb:3, but no host and port.
 var sourcePathRE = regexp.MustCompile(`(^| )[^ :]*/[^ :]*\.\pL+[:(]\d`)
 
-func isIndented(l logscan.Line) bool { return strings.IndexAny(l.Text, " \t") == 0 }
-
 // withoutFrames removes the stack traces that were written at once with the line above them. It keeps
 // what may be a message: a line that has no source path, or that indented ones follow.
 func withoutFrames(lines []logscan.Line) (kept []logscan.Line) {
@@ -108,8 +106,8 @@ func withoutFrames(lines []logscan.Line) (kept []logscan.Line) {
 		kept = append(kept, lines[next:t.Head+1]...)
 		next = t.End
 		for i := t.Head + 1; i < t.End; i++ {
-			isContinued := i+1 < t.End && isIndented(lines[i+1])
-			if !isIndented(lines[i]) && (isContinued || !sourcePathRE.MatchString(lines[i].Text)) {
+			isContinued := i+1 < t.End && lines[i+1].IsIndented()
+			if !lines[i].IsIndented() && (isContinued || !sourcePathRE.MatchString(lines[i].Text)) {
 				kept = append(kept, lines[i])
 			}
 		}
@@ -124,7 +122,7 @@ func countRecurrences(lines []logscan.Line, now time.Time) (kinds []recurrence) 
 	index := make(map[string]int)
 	for _, l := range slices.Backward(lines[max(0, len(lines)-maxCountedLines):]) {
 		kind := lineKind(l.Text)
-		if kind == "" || l.Undated || now.Sub(l.At) > recurrenceWindow || isIndented(l) {
+		if kind == "" || l.Undated || now.Sub(l.At) > recurrenceWindow || l.IsIndented() {
 			continue
 		}
 		if _, ok := index[kind]; !ok {

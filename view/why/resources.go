@@ -34,7 +34,8 @@ const (
 type resource struct {
 	Detail
 	exhausted bool
-	minor     bool // shown only for a ready task without the output of a failure
+	minor     bool   // shown only for a ready task without the output of a failure
+	slowCause string // explains a slow probe; "" if the resource does not
 }
 
 // ExhaustsResource reports whether a task or one of its processes is at its limit of open files,
@@ -90,8 +91,7 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		all = append(all, resource{Detail: Detail{Label: labelPids, Text: text}, exhausted: true})
 	}
 	if r.Periods >= minQuotaPeriods && reaches(r.ThrottledPeriods, r.Periods, throttledPercent) {
-		text := fmt.Sprintf("%s has been throttled in %d%% of its busy time since it started (resources: cpu_hard)", name, 100*r.ThrottledPeriods/r.Periods)
-		all = append(all, resource{Detail: Detail{Label: labelCPU, Text: text}, minor: true})
+		all = append(all, describeThrottling(name, 100*r.ThrottledPeriods/r.Periods))
 	}
 	if r.Unreclaimable < 0 || !reaches(r.Memory, r.MemoryLimit, notablePercent) {
 		return all
@@ -107,6 +107,16 @@ func describeCgroup(name string, r usage.Reading, members []usage.Process) (all 
 		text += fmt.Sprintf("; %s uses the most (%s)", p.Name, format.Size(p.Unreclaimable))
 	}
 	return append(all, resource{Detail: Detail{Label: labelMemory, Text: text}, exhausted: low})
+}
+
+// describeThrottling describes a cgroup that has exhausted its CPU quota in a percentage of its periods.
+func describeThrottling(name string, percent int64) resource {
+	text := fmt.Sprintf("%s has been throttled in %d%% of its busy time since it started (resources: cpu_hard)", name, percent)
+	r := resource{Detail: Detail{Label: labelCPU, Text: text}, minor: true}
+	if percent >= notablePercent {
+		r.slowCause = fmt.Sprintf("%s is throttled at its limit for %d%% of its busy time (resources: cpu_hard)", name, percent)
+	}
+	return r
 }
 
 // diagnoseFailedFork names the pids limits of a process if the kernel has enforced one. Current usage
@@ -143,13 +153,20 @@ func (x *explainer) explainExhausted(labels ...string) {
 	}
 }
 
+// explainThrottling adds the CPU quotas that explain a slow probe as causes.
+func (x *explainer) explainThrottling() {
+	for _, r := range x.resources {
+		if r.slowCause != "" {
+			x.add(r.Label, r.slowCause)
+		}
+	}
+}
+
 // explainUsage adds the notable resources that are not exhausted.
 func (x *explainer) explainUsage() {
-	if len(x.Excerpts) > 0 || !x.view.Summary().Ready {
-		x.resources = slices.DeleteFunc(x.resources, func(r resource) bool { return r.minor })
-	}
+	showsMinor := len(x.Excerpts) == 0 && x.view.Summary().Ready
 	for _, r := range x.resources {
-		if !r.exhausted {
+		if !r.exhausted && (showsMinor || !r.minor) {
 			x.addDetail(r.Label, r.Text)
 		}
 	}

@@ -2,7 +2,6 @@ package why
 
 import (
 	"fmt"
-	"io/fs"
 	"slices"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 // Warnings returns what may harm the users of a task that is not failing: a full disk, OOM kills
 // that its running processes have survived, a server that keeps exiting, and throttling.
 func Warnings(v *taskdir.View, reader usage.Reader) (warnings []string) {
-	x := &explainer{view: v, now: taskdir.Now(), inspectHost: true, mayRead: func(fs.FileInfo) bool { return true }}
+	x := &explainer{view: v, now: taskdir.Now(), inspectHost: true, mayRead: allowAll}
 	x.explainSurvivedLimits()
 	x.explainFullVolumes()
 	for i := range v.State.Processes {
