@@ -117,7 +117,8 @@ func checkUser(j *task.Job, user string) string {
 }
 
 // reservedVariable matches the variables that configure the C library, the Go runtime,
-// libcontainer or Dewar.
+// libcontainer or Dewar. The internal variables of the last two start with an underscore, so all
+// such names are reserved.
 var reservedVariable = regexp.MustCompile(`^(_|LD_|GLIBC_|GCONV_|MALLOC_|LC_)|^(PATH|TMPDIR|LOCPATH|NLSPATH|LANG|LANGUAGE|TZ|TZDIR|ZONEINFO|HOSTALIASES|LOCALDOMAIN|RES_OPTIONS|NOTIFY_SOCKET|GO(DEBUG|GC|MAXPROCS|MEMLIMIT|TRACEBACK))$`)
 
 // checkSecrets checks the names of variables. In an isolated task, secrets pass through the

@@ -2,6 +2,9 @@
 //
 //	x.aurora ──▶ python3 with the .py files of this package ──▶ JSON and source positions ──▶ file.ParseAurora
 //
+// Such files are programs, and a parser for a subset of Python would reject real ones. The client
+// therefore requires Python.
+//
 // values.py implements the values that such files consist of, and their templates; schema.py
 // implements Aurora's schema and functions; read.py runs a file with Python 2 semantics
 // (python2.py) and writes what it defines. The code is original and follows the behavior in

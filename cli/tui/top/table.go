@@ -66,6 +66,8 @@ func Sort(tasks []Task, by SortKey) []Task {
 	return tasks
 }
 
+// header names the columns. HELD% is the throttling by cpu_hard. MEM and IO are pressures, like PSI-CPU.
+// NOCACHE is the memory without reclaimable cache. FILES is for the PID that is closest to its limit.
 var header = []string{"TASK", "CPU%", "HELD%", "MEMORY", "LIMIT", "PEAK", "PIDS", "READ/s", "WRITE/s", "PSI-CPU", "MEM", "IO", "NOCACHE", "FILES", ""}
 
 // buildTable returns the tasks as rows of cells, starting with the header.

@@ -64,7 +64,8 @@
 // DEWAR_TEST_STRICT=1.
 //
 // Tests that every lane has skipped get a last chance in the fallback lane, a guest with hybrid
-// cgroups. That is where a host with only cgroup v2 runs those that require v1.
+// cgroups. That is where a host with only cgroup v2 runs those that require v1. On such a host,
+// make check has run only in parts, in a guest.
 //
 // # Failures
 //

@@ -3,6 +3,10 @@
 // The cluster is local/minimesos, unless DEWAR_TEST_MESOS names the prefix of a Mesos installation.
 // Then it consists of that installation's mesos-master and mesos-agent, with the posix launcher unless
 // the test sets Isolators. Tests that require minimesos are skipped.
+//
+// Of an agent's settings, the suite imitates both launchers, cgroups/cpu, cgroups/mem,
+// --cgroups_enable_cfs and namespaces/pid, and its tests for them also run on a real Mesos. It does not
+// cover the other settings that docs/reference/platforms.md lists as working.
 package mesostest
 
 import (
