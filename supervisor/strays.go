@@ -178,6 +178,7 @@ func (o *orphanStop) isHalfOver() bool {
 
 // mayHaveToldStrays reports whether the script or its pre_stop may have told the strays to stop, without
 // waiting for them. That is ruled out only if the stop signal has simply killed the main process.
+// A script with only an EXIT trap dies of the signal too, so its strays get theirs at once.
 func (o *orphanStop) mayHaveToldStrays() bool {
 	diedOfSignal := o.run.Stop != nil && o.run.Signal == o.run.Stop.Signal.Number()
 	return !diedOfSignal || o.run.PreStop != nil

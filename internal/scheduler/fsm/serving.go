@@ -49,6 +49,8 @@ func (t *Task) isKnownToServe() bool { return t.Listed() && !t.Unconfirmed }
 
 // UnreachableTask returns the last task that served for an instance, if only the loss of contact
 // with its agent has unlisted it, and otherwise nil. The task is PARTITIONED or LOST.
+// It is no longer returned once a replacement has been ready, or the instance has been stopped,
+// restarted or updated.
 func (s *State) UnreachableTask(slot Slot) *Task {
 	inst := s.Instances[slot]
 	if inst == nil || inst.Wanted != Runs {
