@@ -29,6 +29,8 @@ type allPages struct{}
 // pageCache tracks which pages have changed. Its results are constant during a round, in which
 // each page is rendered once for all of a user's browsers. The next round starts with the first
 // request after the current one has expired, so an unwatched UI costs nothing.
+//
+// An open page is updated within 2 seconds, or within web.MaxRefreshDelay if many are open.
 type pageCache struct {
 	pacer web.Pacer[allPages] // determines the length of a round
 

@@ -205,7 +205,8 @@ func (h *hostRow) Attributes() string {
 
 // Gauges compares the resources of this scheduler's tasks with those free in the last offer.
 // Mesos does not report an agent's total capacity to a framework, and an idle scheduler gets offers
-// only every few minutes. Until the next one, the total lacks what exited tasks have freed.
+// only every few minutes. Until the next one, the total lacks what exited tasks have freed, and
+// is marked "at least".
 func (h *hostRow) Gauges() []gauge {
 	of := " of "
 	if h.freedSinceOffer {

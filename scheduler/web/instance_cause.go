@@ -29,6 +29,9 @@ const (
 
 // explain returns the page's banner. why is empty on a follower, and overview is empty unless the task's
 // observer has responded. showOutput reports whether the visitor may see the details in the overview.
+//
+// The banner is gray if the instance is not in trouble now, as after a failure from which it has
+// recovered. If the observer does not respond, it has the cause that the task last reported.
 func (p *instancePage) explain(why v1.Why, overview taskview.Overview, showOutput bool) banner {
 	b := p.explainTasks(why, overview, showOutput)
 	if p.Task != nil {

@@ -55,7 +55,9 @@ func (p *instancePage) describeHistory(tasks []*fsm.Task) {
 	}
 }
 
-// taskTimeline draws a row for each task.
+// taskTimeline draws a row for each task. It gets the last maxTimelineRows tasks, and each bar links to its
+// task. A task keeps only its first and latest steps (fsm.MaxSteps), so the time between them is shown as
+// UNKNOWN.
 func taskTimeline(tasks []*fsm.Task, now time.Time) web.Timeline {
 	from := now
 	var rows []web.TimelineRow
