@@ -128,6 +128,17 @@ func TestWhyIgnoresOldFailure(t *testing.T) {
 	}
 }
 
+// A server that keeps exiting with status 0 is in a crash loop, although none of its restarts is counted.
+func TestWhyOmitsUncountedRestarts(t *testing.T) {
+	f := newFixture(t, service.Config{})
+	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
+	exit := health.Failure{Process: "app", Exit: "exited with status 0 within a second"}
+	f.reportHealth(0, fsm.TaskRunning, health.Summary{Reason: "app is in a crash loop", CrashLoop: "app", LastFailure: exit.Handle()})
+	if causes := f.causes("")[0]; !slices.Contains(causes, "crash loop") {
+		t.Errorf("got the causes %q, want a crash loop without a number of restarts", causes)
+	}
+}
+
 func TestWhyReportsCurrentReason(t *testing.T) {
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)

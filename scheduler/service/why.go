@@ -196,7 +196,11 @@ func addFailures(causes []v1.Cause, t, ancestor *fsm.Task, h *v1.InstanceHealth)
 		if h.LastFailure == nil {
 			position = 1
 		}
-		causes = slices.Insert(causes, position, leader.Causef(v1.CauseCrashLoop, "crash loop: %s so far", restarts))
+		message := "crash loop"
+		if h.Restarts > 0 { // runs that exit with status 0 can form a crash loop, but are not counted
+			message += ": " + restarts + " so far"
+		}
+		causes = slices.Insert(causes, position, v1.Cause{Code: v1.CauseCrashLoop, Message: message})
 	}
 	switch f := h.LastFailure; {
 	case f == nil:
