@@ -3,9 +3,9 @@ package scheduler
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -147,13 +147,17 @@ func newClusterOf(t *testing.T, c minimesos.Config, idleExecutors bool) *fixture
 // queryMaster makes a call without arguments to the master's operator API.
 func (f *fixture) queryMaster(call string) *operatorapi.Response {
 	f.Helper()
-	resp, err := http.Post("http://"+f.Master()+"/api/v1", "application/json", strings.NewReader(fmt.Sprintf(`{"type": %q}`, call)))
-	if err != nil {
-		f.Fatal(err)
-	}
+	request, err := http.NewRequest(http.MethodPost, "http://"+f.Master()+"/api/v1", strings.NewReader(fmt.Sprintf(`{"type": %q}`, call)))
+	f.must(err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Accept", "application/x-protobuf") // mesos-go cannot decode the JSON of Clusterd 1.12's tasks
+	resp, err := http.DefaultClient.Do(request)
+	f.must(err)
 	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	f.must(err)
 	var result operatorapi.Response
-	if err := json.NewDecoder(resp.Body).Decode(&result); err != nil {
+	if err := result.Unmarshal(body); err != nil || resp.StatusCode != http.StatusOK {
 		f.Fatalf("%s: %s: %v", call, resp.Status, err)
 	}
 	return &result
