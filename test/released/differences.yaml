@@ -217,3 +217,10 @@
     - {test: cli TestScripts/init, match: 'no match for `\^wrote task.yaml'}
     - {test: cli TestScripts/mistakes, match: 'no match for `use "dewar job run FILE"'}
     - {test: cli TestScripts/names, match: 'no match for `\^dewar: unknown command "up"'}
+
+# These scripts run the release's scheduler in the test's process.
+- step: while the schedulers still run 0.15
+  edits:
+    - {file: cli/testdata/script/aurora-cli-cron.txt, old: ", next at ", new: ", next run at "}
+    - {file: cli/testdata/script/aurora-cli-update.txt, old: 0 of 1 instances are good$, new: 0 of 1 instance updated$}
+    - {file: cli/testdata/script/job.txt, old: PENDING +waiting for an agent, new: PENDING +PENDING; waiting for an agent}
