@@ -2,10 +2,12 @@ package test
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -66,6 +68,12 @@ func logIn(t *testing.T, user string, sshFlags ...string) *shell {
 	s.start(cmd)
 	s.runLine(`[[ $(</proc/self/cgroup) = 0::/user.slice/user-$UID.slice/session-*.scope ]]`)
 	s.dir = strings.TrimSpace(s.do(`cd "$(mktemp -d)" && pwd`))
+	if user != "root" { // the user must be able to edit the files that a page saves
+		s.user.credential = new(syscall.Credential)
+		if _, err := fmt.Sscan(s.do("id -u; id -g"), &s.user.credential.Uid, &s.user.credential.Gid); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return s
 }
 
