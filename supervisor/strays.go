@@ -28,7 +28,7 @@ import (
 //     to half of the stop's time.
 //  3. The cgroup is polled until it is empty.
 //
-// A daemon is no stray while it is its script's child, as after "setsid server &", or if the shim
+// A daemon is not a stray while it is its script's child, as after "setsid server &", or if the shim
 // recognized it before it changed its title. It then gets the signal together with the script, unless
 // stop_to is main. An ordinary daemon can be a stray on an overloaded host, if it is still starting
 // when its script exits.
