@@ -37,7 +37,7 @@ func MarkPending(dir task.Dir) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
-	// If one of these fails, other commands may not see a retry, which is no reason to reject the operation.
+	// If one of these fails, other commands may not see a retry, which does not justify rejecting the operation.
 	self, _ := proc.ReadStat(os.Getpid())
 	_ = unix.Fallocate(lock.Fd(), unix.FALLOC_FL_KEEP_SIZE, 0, startRetrySize)
 

@@ -123,7 +123,7 @@ func (l *launchedTask) oomKillsTask() bool {
 	return l.Task.OOM == task.OOMGroup || l.Task.OOM == task.OOMTask
 }
 
-// isInMesosLeaf reports whether the task has no cgroups of its own because its Mesos container allows none.
+// isInMesosLeaf reports whether the task has no separate cgroups because its Mesos container allows none.
 func (l *launchedTask) isInMesosLeaf() bool {
 	return health.WhyNoCgroups(&l.Launch) == task.NoCgroupsInMesosLeaf
 }

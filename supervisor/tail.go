@@ -72,7 +72,7 @@ func (o failedOutput) readLog(stream, tail string) logscan.Log {
 	return logscan.Log{End: lines, IsCut: len(end) == searchedBytes}
 }
 
-// dateLines gives each line the time of the write that has completed it. offset is that of the first line.
+// dateLines gives each line the time of the write that has completed it. offset is where the first line starts.
 func (o failedOutput) dateLines(stream string, lines []logscan.Line, offset int64) {
 	records := slices.Collect(slices.Chunk(o.readLastTimes(stream), protocol.TimesRecordSize))
 	read := func(i int) (ms, offset int64) { return protocol.ReadTime([protocol.TimesRecordSize]byte(records[i])) }

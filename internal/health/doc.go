@@ -6,8 +6,8 @@
 //
 // A cause is a value: a Problem is why a task is not ready, a Failure how a run has failed, and a
 // KillCause why a task was killed. Each has methods that return its text. Programs decide by the
-// values, and only old_records.go recognizes stored sentences: to derive values from those of earlier
-// releases, and to reword them for display.
+// values, and only old_records.go recognizes stored sentences: to derive values from earlier releases'
+// sentences, and to reword those for display.
 //
 // Under a restart budget, the Summary also carries the task's RestartRequest, which the
 // scheduler answers with a RestartReply. Its other messages are StopRequest and ReportRequest.

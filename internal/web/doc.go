@@ -50,7 +50,7 @@
 // # Requests
 //
 // Both sites use HTTP Basic authentication, because a browser would send a session cookie to every port
-// of the host, including those of tasks.
+// of the host, including the tasks' ports.
 //
 // Guard wraps all handlers of a site. It rejects requests that another origin may have caused,
 // including other ports on the same host, where tasks listen. Pages may load resources only

@@ -61,7 +61,7 @@ func (p *Pull) Restart(keep []int) {
 
 // isValidOwner reports whether files keep a user or group ID when they are unpacked.
 //
-// A task has only the IDs below userns.Size, and that of its image's user. A file with another ID
+// A task has only the IDs below userns.Size, and the ID of its image's user. A file with another ID
 // goes to root, and loses its setuid or setgid bit. Images share layers, so the first pull of a
 // layer decides, until all images that have it are removed.
 func (p *Pull) isValidOwner(id int) bool {

@@ -16,7 +16,7 @@ import (
 	"github.com/dewarhq/dewar/internal/safefile"
 )
 
-// Parent is a directory of volumes: those of the tasks with one name or, on a Mesos agent, those of one
+// Parent is a directory with the volumes of all tasks that have one name or, on a Mesos agent, one
 // role. Successive tasks have different users, and some require an open directory, so each task calls
 // Close or Open before it starts a process. An earlier release that is started again therefore finds the
 // directory as it needs it.

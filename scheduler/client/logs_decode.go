@@ -82,7 +82,7 @@ func (d *logBatchDecoder) cutLine(s string, line *v1.LogLine) (rest string, ok b
 	return rest, ok
 }
 
-// cutOrigin makes lastOrigin that of the line at the start of s, and returns what follows its key "line".
+// cutOrigin sets lastOrigin from the line at the start of s, and returns what follows its key "line".
 func (d *logBatchDecoder) cutOrigin(s string) (rest string, ok bool) {
 	const key = `,"line":`
 	const maxOrigins = 10_000 // a follower sees new tasks forever

@@ -12,7 +12,7 @@ func (q Quota) Allows(r Resources) bool {
 
 // ReturnQuotaPieces removes and returns the offers that keep the master from offering r on one agent. Offers count
 // toward the quota of their role, so these are the offers that contain a resource of which the quota has too little
-// left beside them. They get no filter, because their agent may be the one that suits the task.
+// left in addition to them. They get no filter, because their agent may be the one that suits the task.
 //
 // It returns none until the offers together have r. The rest may yet arrive on the same agent, whereas another
 // framework could take what is returned.

@@ -19,7 +19,7 @@ type RoomSearch struct {
 	forecast *Forecast
 	need     Need
 	want     amount
-	limits   []Constraint // those of need that have a Limit
+	limits   []Constraint // need's constraints that have a Limit
 
 	home     Home   // of the current task
 	released amount // Forecast.released for the current task

@@ -46,7 +46,7 @@ func (c *call) importJob(j wire.JobConfiguration) (*fsm.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	job.Update = e.Job.Update // a client cannot send update_config, so its absence is no request for a new default
+	job.Update = e.Job.Update // a client cannot send update_config, so its absence does not request a new default
 	for _, w := range found.Warnings {
 		c.addDetail("%s", w.Sentence)
 	}

@@ -150,7 +150,7 @@ func (f *eventFilter) matches(e *event) bool {
 		return false
 	case f.Kind == "failures":
 		return level == service.SeverityFailing || e.State == service.UpdateStates[fsm.RolledBack] || e.State == service.UpdateStates[fsm.UpdateFailed]
-	case f.Kind == v1.AboutHost && e.task != nil: // the log records the loss of a host only as that of its tasks
+	case f.Kind == v1.AboutHost && e.task != nil: // the log records the loss of a host only as the loss of its tasks
 		return e.task.Status == fsm.TaskLost || e.task.Status == fsm.TaskPartitioned
 	}
 	return f.Kind == "" || f.Kind == e.kind

@@ -22,7 +22,7 @@ type Watch struct {
 	// as up; see isExcused.
 	ReadyAt int64
 
-	// Failures is health.Summary.Failures without those of SideJobs. It also counts the retained runs in which
+	// Failures is health.Summary.Failures without the failures of SideJobs. It also counts the retained runs in which
 	// a server that must stay up has exited with status 0, because some give up that way.
 	Failures int
 

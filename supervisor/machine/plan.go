@@ -14,7 +14,7 @@ type plan struct {
 	alive int // processes that have a live run or orphans
 
 	// unfinished counts the processes that the plan waits for (isAwaited), and that are
-	// not retired. canProgress counts those of them for which process.canProgress is true.
+	// not retired. canProgress counts the unfinished ones for which process.canProgress is true.
 	unfinished  int
 	canProgress int
 

@@ -41,7 +41,7 @@ func (s *State) chooseStandIn(old *Task, revision int) *Task {
 }
 
 // isIdleStandIn reports whether t, which may be nil, is a stand-in that does not serve. The next update or rollback
-// stops it, because it would otherwise keep the place of the old revision for good.
+// stops it, because it would otherwise keep the place of the old revision permanently.
 func (s *State) isIdleStandIn(t *Task) bool {
 	if s.Format < StandInFormat || t == nil || t.Listed() {
 		return false

@@ -4,7 +4,7 @@ package fsm
 
 // FailsToServe reports whether a wanted instance that is not in flight runs the revision of its job's update,
 // or an equivalent one, and does not serve. That includes the time between two tasks after an exit. It
-// excludes what is no fault of the revision: an instance whose task was lost or stopped and has no successor
+// excludes what the revision has not caused: an instance whose task was lost or stopped and has no successor
 // on a host yet, and one that the scheduler itself has unlisted for the restart budget.
 func (s *State) FailsToServe(job *Job, instance int) bool {
 	slot := Slot{job.Key, instance}

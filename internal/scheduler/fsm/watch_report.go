@@ -7,8 +7,8 @@ import "time"
 // asks the executor to repeat its status, and the task passes only with a status update from the executor.
 // The master's response to a reconciliation proves nothing, because the master does not ask the agent.
 //
-// Apply times the watches of updates and overlaps (Task.AwaitsReport), and the leader those of other
-// restarts (restartPlanner.awaitWatch).
+// Apply times the watches of updates and overlaps (Task.AwaitsReport). The leader times the watches of
+// other restarts (restartPlanner.awaitWatch).
 //
 // The leader requests a report in the same way from a task whose health comes from a backup.
 

@@ -92,7 +92,7 @@ func replacedTask(s *fsm.State, u *fsm.Update, inst *fsm.Instance) (old, tried *
 	return nil, tried
 }
 
-// mayRestoreOn reports whether a rollback could use the agent of t instead of that of old.
+// mayRestoreOn reports whether a rollback could use t's agent instead of old's.
 func (l *Leader) mayRestoreOn(t, old *fsm.Task) bool {
 	current, previous := l.state.Config(t), l.state.Config(old)
 	if maps.Equal(current.Job.Constraints, previous.Job.Constraints) {

@@ -84,7 +84,7 @@ func (l *Leader) countHosts(now time.Time, job *fsm.Job, d *Decision) *fsm.Hosts
 	if len(eligible) == 0 && rollsForward {
 		hosts, _ = l.state.CountPresent(job)
 	}
-	// Some hosts may not have been offered yet. But the earlier count may be that of another revision, and
+	// Some hosts may not have been offered yet. But the earlier count may belong to another revision, and
 	// an update acts on the new one only after a start_timeout in this session.
 	isSessionNew := now.Sub(l.subscribedAt) < fsm.AbsentTimeout
 	if isSessionNew && !rollsForward {

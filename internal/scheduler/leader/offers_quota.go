@@ -35,7 +35,7 @@ const (
 
 // mesosQuota is the state of both rules.
 type mesosQuota struct {
-	// quotas are those of the last inventory, less what has been assigned since. Exits are not added, because it is
+	// quotas come from the last inventory, less what has been assigned since. Exits are not added, because it is
 	// safe to underestimate what is left.
 	quotas []place.Quota
 

@@ -62,7 +62,7 @@ type rollout struct {
 	holds   holds   // of an update
 	verdict verdict // of an update
 
-	comparison comparison // of the job's current revision and that of its update
+	comparison comparison // of the job's current revision with its update's revision
 
 	waits       map[string]string // by task ID, why the task is not replaced yet, as a stored message
 	coordinator *fsm.Task         // the task that is waiting for the job's coordinator, or nil

@@ -24,7 +24,7 @@ import (
 //	 1:30  instance 1 has passed, but 0 fills the batch, so 2 keeps its task
 //	11:30  instance 0 is still not ready, so the update is rolled back
 //
-// Two kinds of instances may be down for reasons of their own, and only keep the last serving instance from
+// Two kinds of instances may be down for unrelated reasons, and only keep the last serving instance from
 // stopping: skipped ones, whose host may be broken, and unchanged ones of the job's current revision, as in a
 // change of size or a revert.
 

@@ -88,7 +88,7 @@ func (r *volumeReconciler) reserveIncrease(now time.Time, job *fsm.Job, d *Decis
 }
 
 // reserveFor reserves the resources that t's replacement with the target configuration needs beyond
-// those of t. It reports whether the offers show that they are reserved.
+// what t has. It reports whether the offers show that they are reserved.
 func (r *volumeReconciler) reserveFor(now time.Time, t *fsm.Task, target *fsm.Config, d *Decision) bool {
 	s := r.l.state
 	if r.unsettled[t.Slot()] {

@@ -46,9 +46,9 @@ func lastComplete(s *fsm.State, j *fsm.Job, limit int) int {
 	return 0
 }
 
-// hasOtherInstances reports whether an incomplete update has left an instance, even a stopped one, with other
-// tasks than those of the job's current revision. A successful update of selected instances is a deployment of its
-// own, and counts only if it is the newest.
+// hasOtherInstances reports whether an incomplete update has left an instance, even a stopped one, with tasks
+// that differ from the job's current revision. A successful update of selected instances is a separate
+// deployment, and counts only if it is the newest.
 func hasOtherInstances(s *fsm.State, j *fsm.Job, newest int) bool {
 	checked := map[int]bool{}
 	for i := range j.Size {

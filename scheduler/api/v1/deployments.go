@@ -8,7 +8,7 @@ import "time"
 const DeploymentHeader = "Dewar-Deployment"
 
 // PendingJobsHeader may accompany [DeploymentHeader]. Its value is a JSON array that lists the jobs that the
-// client has yet to deploy, including that of the request, by their positions among the deployment's jobs.
+// client has yet to deploy, including the request's job, by their positions among the deployment's jobs.
 const PendingJobsHeader = "Dewar-Deployment-Pending"
 
 // DeploymentQuery is a request for the changes of an unfinished deployment.

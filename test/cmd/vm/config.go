@@ -77,7 +77,7 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 }
 
 // baseModules are the kernel modules that every guest has. With the second line, a test can create
-// a disk of its own.
+// its own disk.
 var baseModules = []string{
 	"virtio_pci", "virtio_console", "virtiofs", "overlay",
 	"null_blk", "loop", "bfq", "ext4", "crc32c_generic",
