@@ -165,7 +165,7 @@ func TestLocalRedisKeepsItsData(t *testing.T) {
 	f.waitForStop()
 	f.mustRun("volume", "rm", "--yes", "redis/0", "data")
 	f.waitFor("the data to be deleted", func() bool {
-		left, _ := filepath.Glob(filepath.Join(dir, "agent*/volumes/roles/*/*"))
+		left, _ := filepath.Glob(filepath.Join(dir, "agent*/volumes/roles/*/[^.]*")) // the dot files belong to the role
 		return len(left)+len(f.volumes()) == 0
 	})
 }
