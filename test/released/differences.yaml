@@ -153,7 +153,7 @@
     - {file: cli/testdata/script/deploy-begins-to-exit.txt, old: "stderr '^warning: backend keeps", new: "! stderr '^warning: backend keeps"}
     - {file: test/scheduler/job_reports_test.go, old: 'c.checkContains(deploy(0, "touch working", exitTwice), warning)', new: 'deploy(0, "touch working", exitTwice)'}
 
-- step: beside their server
+- step: next to their server
   edits:
     - {file: test/scheduler/recipes_test.go, old: '"8080", httpPort}', new: '"8080", httpPort, "    max_runtime: 10m\n", ""}'}
 
