@@ -1,6 +1,8 @@
 package shares
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,7 +62,25 @@ func TestHardLimit(t *testing.T) {
 	f.run("limited", `{resources: {cpu_hard: 0.15}, processes: [{LOOP(first)}, {LOOP(second)}]}`)
 	f.run("open", `{processes: [{LOOP(free)}, {LOOP(capped), resources: {cpu_hard: 0.04}}, {LOOP(resized)}]}`)
 	f.dewar("resize", "open", "resized", "--cpu-hard", "0.04")
+	stop := f.Run("first", "second", "capped", "resized", "free")
+	defer stop()
 
+	// A stall of a virtual CPU is charged to the loop that was running. The kernel throttles it for longer
+	// afterward, but a short sample may end before that.
+	var problems []string
+	for _, sampleTime := range []time.Duration{time.Second, 2 * time.Second, 4 * time.Second} {
+		problems = measureHardLimits(t, f, sampleTime)
+		if len(problems) == 0 {
+			return
+		}
+	}
+	t.Error(strings.Join(problems, "\n"))
+}
+
+// measureHardLimits measures the loops of TestHardLimit until the unlimited one has used sampleTime, and
+// describes those that have missed their limit.
+func measureHardLimits(t *testing.T, f *fixture, sampleTime time.Duration) (problems []string) {
+	t.Helper()
 	// Without limits, each of these would get at least as much as free.
 	groups := [][]string{{"first", "second"}, {"capped"}, {"resized"}}
 	limits := []float64{0.15, 0.04, 0.04}
@@ -70,21 +90,19 @@ func TestHardLimit(t *testing.T) {
 		}
 		return sum
 	}
-	stop := f.Run("first", "second", "capped", "resized", "free")
-	defer stop()
 	start := time.Now()
 	var before []time.Duration
 	for _, loops := range groups {
 		before = append(before, used(loops...))
 	}
-	const sampleTime = time.Second
 	target := used("free") + sampleTime
 	wait.Until(t, "the unlimited loop to run", func() bool { return used("free") >= target })
 	for i, loops := range groups {
 		cores := float64(used(loops...)-before[i]) / float64(time.Since(start))
 		t.Logf("%v used %.3f CPUs", loops, cores)
 		if cores == 0 || cores > 1.5*limits[i] {
-			t.Errorf("%v used %.3f CPUs, want at most %v", loops, cores, limits[i])
+			problems = append(problems, fmt.Sprintf("%v used %.3f CPUs, want at most %v", loops, cores, limits[i]))
 		}
 	}
+	return problems
 }
