@@ -49,7 +49,8 @@ type attempts struct {
 	retried  bool   // an attempt has begun and failed during the wait
 	excused  bool   // its crash loop has postponed start_timeout
 
-	oldFailures int // failures of the runs that had begun when the task was first seen
+	oldFailures int  // failures of the runs that had begun when the task was first seen
+	sawNoLoop   bool // it was not in a crash loop at some time during the wait
 
 	hostless bool // with instances: all, it has waited for a host for minHostAbsence
 	returned bool // it has got one since, which postpones start_timeout once
@@ -201,6 +202,14 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 		a.oldFailures = max(failuresOf(i), restarts+1) // a run in progress may yet fail
 	}
 	if failuresOf(i) > a.oldFailures {
+		a.retried = true
+	}
+	// Runs that exit at once with status 0 form a crash loop, but are not counted as failures. They are so
+	// short that a loop which begins during the wait has made an attempt in it.
+	switch {
+	case !jobs.CrashLooping(i):
+		a.sawNoLoop = true
+	case a.sawNoLoop && failuresOf(i) == 0:
 		a.retried = true
 	}
 	return a

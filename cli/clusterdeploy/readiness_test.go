@@ -46,6 +46,13 @@ func TestJudge(t *testing.T) {
 		"earlier crash loop": {statuses: "THROTTLED", after: time.Hour, want: "waiting"},
 		"new failure": {statuses: "RUNNING RUNNING THROTTLED", unchanged: true, want: "failed",
 			change: func(j *v1.JobStatus) { j.Each[2].Task.ID = "second" }},
+		"new loop of exits with status 0": {statuses: "STARTING", want: "failed",
+			change: func(j *v1.JobStatus) { j.Each[0].Health.CrashLoop = true }},
+		"loop from a run that began earlier": {statuses: "STARTING", want: "waiting",
+			change: func(j *v1.JobStatus) {
+				j.Each[0].Health.CrashLoop = true
+				j.Each[0].Health.PendingRestarts = 1
+			}},
 		"surplus":               {statuses: onePending, everywhere: true, after: 11 * time.Minute, want: "waiting"},
 		"surplus that stays":    {statuses: onePending, everywhere: true, after: 12 * time.Minute, want: "overdue"},
 		"hostless":              {statuses: onePending, unchanged: true, after: time.Minute, want: "done"},
