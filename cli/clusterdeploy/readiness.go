@@ -50,7 +50,7 @@ type attempts struct {
 	excused  bool   // its crash loop has postponed start_timeout
 
 	oldFailures int  // failures of the runs that had begun when the task was first seen
-	sawNoLoop   bool // it was not in a crash loop at some time during the wait
+	sawNoLoop   bool // the task was seen outside a crash loop during the wait
 
 	hostless bool // with instances: all, it has waited for a host for minHostAbsence
 	returned bool // it has got one since, which postpones start_timeout once
@@ -196,6 +196,7 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 		}
 		a.task = i.Task.ID
 		a.isOld = false
+		a.sawNoLoop = false
 		a.restarts = restarts
 	}
 	if restarts == a.restarts {
@@ -204,8 +205,8 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 	if failuresOf(i) > a.oldFailures {
 		a.retried = true
 	}
-	// Runs that exit at once with status 0 form a crash loop, but are not counted as failures. They are so
-	// short that a loop which begins during the wait has made an attempt in it.
+	// Runs that exit at once with status 0 form a crash loop, but are not counted as failures. Each lasts
+	// less than a second, so if a task enters such a loop during the wait, its last run counts as a new attempt.
 	switch {
 	case !jobs.CrashLooping(i):
 		a.sawNoLoop = true

@@ -17,6 +17,9 @@ func serviceStatus(statuses string) *v1.JobStatus {
 	for n, status := range strings.Fields(statuses) {
 		ready := status == v1.TaskRunning
 		t := &v1.Task{ID: "first", Status: status, Since: waitStart, Revision: 1, Ready: &ready}
+		if status == v1.TaskStarting {
+			t.Agent = "agent"
+		}
 		health := &v1.InstanceHealth{Ready: ready, CrashLoop: status == v1.TaskThrottled}
 		j.Each = append(j.Each, v1.Instance{Instance: n, Wanted: v1.InstanceRunning, Task: t, Health: health})
 	}
@@ -52,6 +55,11 @@ func TestJudge(t *testing.T) {
 			change: func(j *v1.JobStatus) {
 				j.Each[0].Health.CrashLoop = true
 				j.Each[0].Health.PendingRestarts = 1
+			}},
+		"throttled successor of a lost task": {statuses: "STARTING", want: "waiting",
+			change: func(j *v1.JobStatus) {
+				j.Each[0].Task = &v1.Task{ID: "second", Ancestor: "first", Status: v1.TaskThrottled, Revision: 1}
+				j.Each[0].Health.CrashLoop = true
 			}},
 		"surplus":               {statuses: onePending, everywhere: true, after: 11 * time.Minute, want: "waiting"},
 		"surplus that stays":    {statuses: onePending, everywhere: true, after: 12 * time.Minute, want: "overdue"},
