@@ -152,12 +152,22 @@ var broken = []brokenRow{
 	{
 		name:    "unchecked server prints its usage",
 		release: usage,
+		options: long,
 		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "worker prints its usage beside a server",
 		release: server + "{name: worker, restart: always, argv: [echo, usage]}",
+		options: long,
+		host:    outcomes{first: failedByExits, replacement: undone},
+		cluster: outcomes{first: outcome{status: 1, works: "2", message: "must set min_duration"}, replacement: undone},
+	},
+	{
+		// A run that lasts a second is taken for periodic work. On a busy host, even echo can take that long.
+		name:    "worker prints its usage after slow first runs",
+		release: server + "{name: worker, restart: always, cmdline: 'test $DEWAR_RUN -lt 3 && sleep 1.5; echo usage'}",
+		options: long,
 		host:    outcomes{first: failedByExits, replacement: undone},
 		cluster: outcomes{first: outcome{status: 1, works: "2", message: "must set min_duration"}, replacement: undone},
 	},

@@ -67,7 +67,7 @@ jobs:
     environment: test
     name: shop
     service: true
-    update_config: {watch: 1s}
+    update_config: {watch: "{{watch}}"}
     task:
       resources: {cpu: 0.1, ram: 64MB, disk: 64MB}
       processes:
@@ -93,13 +93,13 @@ func TestUpdateAsksObserver(t *testing.T) {
 	if err := os.WriteFile(file, []byte(proxiedService), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	deploy := func(status int, start, backend string) string {
-		return c.dewar(status, "job", "run", file, "--bind", "start="+start, "--bind", "backend="+backend)
+	deploy := func(status int, watch, start, backend string) string {
+		return c.dewar(status, "job", "run", file, "--bind", "watch="+watch, "--bind", "start="+start, "--bind", "backend="+backend)
 	}
 	const steady = "touch up; exec sleep 1000"
-	deploy(0, "touch working", steady)
+	deploy(0, "1s", "touch working", steady)
 
-	output := deploy(1, "echo ERROR no key; echo serving anyway", steady)
+	output := deploy(1, "1s", "echo ERROR no key; echo serving anyway", steady)
 	c.checkContains(output, "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 	if strings.Contains(output, "| proxy: stopping") {
 		t.Errorf("got\n%swant no line of the shutdown", output)
@@ -109,8 +109,8 @@ func TestUpdateAsksObserver(t *testing.T) {
 	c.dewar(0, "job", "restart", "--yes", "--wait", "www/test/shop")
 	c.checkContains(c.dewar(0, "job", "why", "shop"), "| proxy: ERROR no key\n  | proxy: serving anyway\n")
 
-	// A backend that only prints its usage is rolled back.
-	output = deploy(1, "touch working", "touch up; echo usage")
+	// A backend that only prints its usage is rolled back. On a busy host, its first runs can take a second.
+	output = deploy(1, "10s", "touch working", "touch up; echo usage")
 	c.checkContains(output, "backend exited with status 0 within a second")
 	c.checkContains(output, "must set min_duration")
 	if err := f.cluster.Process.Signal(os.Interrupt); err != nil {
