@@ -205,12 +205,13 @@ func (r *readiness) track(i *v1.Instance) *attempts {
 	if failuresOf(i) > a.oldFailures {
 		a.retried = true
 	}
-	// Runs that exit at once with status 0 form a crash loop, but are not counted as failures. Each lasts
-	// less than a second, so if a task enters such a loop during the wait, its last run counts as a new attempt.
+	// Runs that exit at once with status 0 form a crash loop with a LastFailure, but are not counted as
+	// failures. Each lasts less than a second, so if a task enters such a loop during the wait, its last run
+	// counts as a new attempt.
 	switch {
 	case !jobs.CrashLooping(i):
 		a.sawNoLoop = true
-	case a.sawNoLoop && failuresOf(i) == 0:
+	case a.sawNoLoop && failuresOf(i) == 0 && i.Health.LastFailure != nil:
 		a.retried = true
 	}
 	return a

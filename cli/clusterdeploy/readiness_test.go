@@ -50,6 +50,11 @@ func TestJudge(t *testing.T) {
 		"new failure": {statuses: "RUNNING RUNNING THROTTLED", unchanged: true, want: "failed",
 			change: func(j *v1.JobStatus) { j.Each[2].Task.ID = "second" }},
 		"new loop of exits with status 0": {statuses: "STARTING", want: "failed",
+			change: func(j *v1.JobStatus) {
+				j.Each[0].Health.CrashLoop = true
+				j.Each[0].Health.LastFailure = &v1.ProcessFailure{Task: "first", Process: "web", Exit: "exited with status 0 within a second"}
+			}},
+		"backoff of earlier tasks without a failed process": {statuses: "STARTING", want: "waiting",
 			change: func(j *v1.JobStatus) { j.Each[0].Health.CrashLoop = true }},
 		"loop from a run that began earlier": {statuses: "STARTING", want: "waiting",
 			change: func(j *v1.JobStatus) {
