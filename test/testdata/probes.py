@@ -15,6 +15,7 @@ import threading
 import time
 
 MB = 1 << 20
+OWN_CPUCLOCK_PROF = -8  # the clock ID for this process
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -93,7 +94,9 @@ def become_real_time() -> None:
 
 def spin_in_real_time() -> None:
     become_real_time()
-    while time.process_time() < 0.5:
+    # The kernel measures rttime in timer ticks, and so does this clock. A guest on a busy host
+    # misses ticks, so the precise CPU time can be far ahead.
+    while time.clock_gettime(OWN_CPUCLOCK_PROF) < 0.5:
         pass
 
 
