@@ -38,8 +38,7 @@ func rerunInGuest(t *testing.T) {
 	if _, subtests, ok := strings.Cut(flag.Lookup("test.run").Value.String(), "/"); ok {
 		pattern += "/" + subtests
 	}
-	// The guest has priority, because Dewar's timeouts run while it waits for a CPU.
-	cmd := exec.Command("nice", "-n", "-15", programs.Path(t, "test/vm"), "-systemd", "-cpus", "1", "-timeout", "31m", "--",
+	cmd := exec.Command(programs.Path(t, "test/vm"), "-systemd", "-cpus", "1", "-timeout", "31m", "--",
 		self, "-test.v", "-test.run="+pattern, "-test.parallel=2", "-test.timeout=30m")
 	cmd.Env = append(os.Environ(), loginGuestEnv+"=1", "DEWAR_BIN="+programs.Dir(t))
 	output, err := cmd.CombinedOutput()

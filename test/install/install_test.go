@@ -36,14 +36,13 @@ func testDebian(t *testing.T, dist string) {
 		mustRun(t, "unshare", "--mount", "--pid", "--fork", "--kill-child", "./enter.sh", disk, "./bare.sh", guestDir)
 	})
 	disk := filepath.Join(t.TempDir(), "disk")
-	// As in the other lanes, the guest has priority: Dewar's timeouts run while it waits for a CPU.
-	boot := []string{"-n", "-15", vm, "-disk", disk, "-timeout", "15m", "--"}
-	mustRun(t, "nice", append(boot, "./first.sh", guestDir)...)
+	boot := []string{"-disk", disk, "-timeout", "15m", "--"}
+	mustRun(t, vm, append(boot, "./first.sh", guestDir)...)
 	const crash = "sysrq triggered crash"
-	if out, err := exec.Command("nice", append(boot, "./second.sh", guestDir)...).CombinedOutput(); !strings.Contains(string(out), crash) {
+	if out, err := exec.Command(vm, append(boot, "./second.sh", guestDir)...).CombinedOutput(); !strings.Contains(string(out), crash) {
 		t.Fatalf("second.sh did not get to its crash: %v\n%s", err, out)
 	}
-	mustRun(t, "nice", append(boot, "./third.sh", guestDir)...)
+	mustRun(t, vm, append(boot, "./third.sh", guestDir)...)
 }
 
 // buildPackages returns a directory of packages: DEWAR_DIST, or new ones built from the work

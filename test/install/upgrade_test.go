@@ -20,7 +20,7 @@ func testUpgrades(t *testing.T, dist string) {
 		needs.Program(t, "qemu-system-x86_64")
 		debs := collectDebs(t, old, dist)
 		disk := filepath.Join(t.TempDir(), "disk")
-		mustRun(t, "nice", "-n", "-15", programs.Path(t, "test/vm"), "-disk", disk, "-timeout", "15m", "--", "./upgrade.sh", debs, strconv.Itoa(last.LogFormat))
+		mustRun(t, programs.Path(t, "test/vm"), "-disk", disk, "-timeout", "15m", "--", "./upgrade.sh", debs, strconv.Itoa(last.LogFormat))
 	})
 	t.Run("conffile", func(t *testing.T) {
 		needs.Program(t, "qemu-system-x86_64")

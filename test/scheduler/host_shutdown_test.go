@@ -32,7 +32,7 @@ func TestSystemdHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		cmd := exec.Command("nice", "-n", "-15", programs.Path(t, "test/vm"), "-systemd", "-timeout", "20m", "--", self, "-test.v", "-test.run=^TestSystemdHost$")
+		cmd := exec.Command(programs.Path(t, "test/vm"), "-systemd", "-timeout", "20m", "--", self, "-test.v", "-test.run=^TestSystemdHost$")
 		cmd.Env = append(os.Environ(), ownGuestEnv+"=1", "DEWAR_BIN="+programs.Dir(t))
 		out, err := cmd.CombinedOutput()
 		t.Logf("%s", out)

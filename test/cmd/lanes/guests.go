@@ -121,9 +121,7 @@ func (p *planner) guestLane(g guest, tree string, binaries []testBinary) (*lane,
 	if p.opts.guestTimeout != defaultGuestTimeout {
 		packageTimeout = p.opts.timeout
 	}
-	// Dewar's timeouts run while a guest waits for a CPU, so it has priority over the other lanes.
-	// It cannot starve them, because it uses only one CPU.
-	argv := append([]string{"nice", "-n", "-15", filepath.Join(dir, "vm"), "-timeout", p.opts.guestTimeout}, g.vmFlags...)
+	argv := append([]string{filepath.Join(dir, "vm"), "-timeout", p.opts.guestTimeout}, g.vmFlags...)
 	argv = append(argv, "--", filepath.Join(dir, runnerFile), inGuestCommand, listFile, packageTimeout)
 	return &lane{
 		name: g.lane, description: "vm " + strings.Join(g.vmFlags, " "), tree: tree,

@@ -20,6 +20,7 @@ type config struct {
 	Quota    bool
 	MiB      int
 	CPUs     int
+	Nice     int
 	Timeout  time.Duration
 	Verbose  bool
 	Fetch    bool
@@ -39,6 +40,9 @@ func parseFlags(args []string, usage io.Writer) (config, error) {
 	f.BoolVar(&c.Quota, "quota", false, "mount file systems with project quotas at /vm/ext4 and /vm/xfs")
 	f.IntVar(&c.MiB, "m", 2048, "memory in MiB, allocated on demand")
 	f.IntVar(&c.CPUs, "cpus", 2, "number of CPUs, which share one thread of the host")
+	// Dewar's timeouts run while a guest waits for a CPU, so it has priority over other tests. One guest
+	// cannot starve them, because it uses only one CPU.
+	f.IntVar(&c.Nice, "nice", -15, "nice value of the guest on the host")
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Minute, "timeout, including the boot")
 	f.BoolVar(&c.Verbose, "v", false, "print the elapsed time")
 	f.BoolVar(&c.Systemd, "systemd", false, "boot the host's systemd and run the command as a service")

@@ -1,6 +1,6 @@
 // Command vm runs a command in a temporary guest with its own kernel, and so its own cgroups.
 //
-//	go run ./test/cmd/vm [-c v2|v1|hybrid] [-user NAME] [-delegate] [-quota] [-systemd] [-disk FILE] [-m MIB] [-timeout 10m] [--] CMD ARG...
+//	go run ./test/cmd/vm [-c v2|v1|hybrid] [-user NAME] [-delegate] [-quota] [-systemd] [-disk FILE] [-m MIB] [-nice N] [-timeout 10m] [--] CMD ARG...
 //	go test -exec 'PATH/vm -c v2' ./sandbox/cgroup
 //	go run ./test/cmd/vm -fetch
 //

@@ -19,11 +19,11 @@ import (
 )
 
 // vmCommand runs the real program, because a test binary may be linked dynamically and then
-// cannot be an init.
+// cannot be an init. These guests run side by side, so with priority they would starve other tests.
 func vmCommand(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	needs.Guest(t)
-	cmd := exec.Command(programs.Path(t, "test/vm"), args...)
+	cmd := exec.Command(programs.Path(t, "test/vm"), append([]string{"-nice", "0"}, args...)...)
 	cmd.Dir = "/"
 	return cmd
 }

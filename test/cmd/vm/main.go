@@ -63,6 +63,10 @@ func (c config) run() (int, error) {
 	if c.Fetch {
 		return 0, nil
 	}
+	// qemu and virtiofsd inherit the value from this thread. A container may deny it even to root.
+	if err := syscall.Setpriority(syscall.PRIO_PROCESS, 0, c.Nice); err != nil {
+		fmt.Fprintf(os.Stderr, "vm: warning: set the nice value %d: %v\n", c.Nice, err)
+	}
 	start := time.Now()
 	status, err := boot(ctx, m, func(w io.Writer) error { return writeInitramfs(w, modules, j) }, os.Stdout, os.Stderr)
 	if c.Verbose {

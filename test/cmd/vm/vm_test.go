@@ -120,7 +120,7 @@ func TestFindAccount(t *testing.T) {
 
 func TestParseFlags(t *testing.T) {
 	got, err := parseFlags([]string{"-c", "v1", "-user", "ada", "-timeout", "5s", "--", "ls", "-l"}, io.Discard)
-	want := config{Cgroup: "v1", User: "ada", MiB: 2048, CPUs: 2, Timeout: 5 * time.Second, Command: []string{"ls", "-l"}}
+	want := config{Cgroup: "v1", User: "ada", MiB: 2048, CPUs: 2, Nice: -15, Timeout: 5 * time.Second, Command: []string{"ls", "-l"}}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("parse: %v (-want +got):\n%s", err, diff)
 	}
