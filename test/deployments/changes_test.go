@@ -26,7 +26,7 @@ var changes = []changeRow{
 		name:     "usage after a step with min_duration",
 		previous: server,
 		release:  "{name: migrate, min_duration: 5s, cmdline: 'true'}, {name: web, after: [migrate], restart: always, argv: [echo, usage]}",
-		options:  long,
+		options:  shortRuns,
 		want:     undone,
 	},
 	{

@@ -45,6 +45,10 @@ type options struct {
 	timeout string // for becoming ready; default: 2m
 	batch   bool   // the task works once, and finishes
 	update  string // further fields of update_config
+
+	// runsLast postpones a row until the others have ended. A cluster's tasks share one CPU weight, so beside
+	// them on a busy host, even echo runs for a second, which Dewar takes for periodic work.
+	runsLast bool
 }
 
 type outcomes struct{ first, replacement outcome }
@@ -69,38 +73,52 @@ func TestReleases(t *testing.T) {
 	treeCluster := startCluster(t, programs.Dir(t))
 	lastCluster := startCluster(t, last.AllPrograms(t))
 
-	var group errgroup.Group
-	group.SetLimit(maxConcurrent)
-	defer group.Wait()
-	start := func(name string, p *platform, test func(*service)) {
-		group.Go(func() error {
-			t.Run(name, func(t *testing.T) { test(newService(t, p)) })
-			return nil
-		})
+	var early, late []func()
+	add := func(name string, p *platform, opts options, test func(*service)) {
+		run := func() { t.Run(name, func(t *testing.T) { test(newService(t, p)) }) }
+		if opts.runsLast {
+			late = append(late, run)
+		} else {
+			early = append(early, run)
+		}
 	}
 	for _, row := range changes {
-		start("tree/host/change/"+row.name, treeHost, row.test)
+		add("tree/host/change/"+row.name, treeHost, row.options, row.test)
 	}
 	for _, row := range occupied {
-		start("tree/host/occupied/"+row.name, treeHost, row.test)
+		add("tree/host/occupied/"+row.name, treeHost, options{}, row.test)
 	}
 	for _, row := range broken {
-		start("tree/host/"+row.name+"/first", treeHost, row.first(row.host))
-		start("tree/host/"+row.name+"/replacement", treeHost, row.replacement(row.host))
+		add("tree/host/"+row.name+"/first", treeHost, row.options, row.first(row.host))
+		add("tree/host/"+row.name+"/replacement", treeHost, row.options, row.replacement(row.host))
 		if !row.hostOnly {
-			start("tree/cluster/"+row.name+"/first", treeCluster, row.first(row.cluster))
-			start("tree/cluster/"+row.name+"/replacement", treeCluster, row.replacement(row.cluster))
+			add("tree/cluster/"+row.name+"/first", treeCluster, row.options, row.first(row.cluster))
+			add("tree/cluster/"+row.name+"/replacement", treeCluster, row.options, row.replacement(row.cluster))
 		}
 	}
 	for _, row := range healthy {
-		start("tree/host/"+row.name, treeHost, row.test)
+		add("tree/host/"+row.name, treeHost, row.options, row.test)
 		if row.brokenOnHostBy != last.String() {
-			start("last/host/"+row.name, lastHost, row.test)
+			add("last/host/"+row.name, lastHost, row.options, row.test)
 		}
 		if !row.hostOnly {
-			start("tree/cluster/"+row.name, treeCluster, row.test)
-			start("last/cluster/"+row.name, lastCluster, row.test)
+			add("tree/cluster/"+row.name, treeCluster, row.options, row.test)
+			add("last/cluster/"+row.name, lastCluster, row.options, row.test)
 		}
+	}
+	runConcurrently(early)
+	runConcurrently(late)
+}
+
+func runConcurrently(tests []func()) {
+	var group errgroup.Group
+	group.SetLimit(maxConcurrent)
+	defer group.Wait()
+	for _, test := range tests {
+		group.Go(func() error {
+			test()
+			return nil
+		})
 	}
 }
 

@@ -105,6 +105,9 @@ var (
 // long makes a watch outlast the failures that a row is about, also on a busy host.
 var long = options{watch: "25s"}
 
+// shortRuns is for rows whose runs must end within a second.
+var shortRuns = options{watch: long.watch, runsLast: true}
+
 // broken releases are deployed as version 2: once as the first release, and once as the replacement
 // of a version 1 that works. That is server, unless the row has another.
 var broken = []brokenRow{
@@ -152,22 +155,21 @@ var broken = []brokenRow{
 	{
 		name:    "unchecked server prints its usage",
 		release: usage,
-		options: long,
+		options: shortRuns,
 		host:    outcomes{first: failed, replacement: undone},
 		cluster: outcomes{first: failed, replacement: undone},
 	},
 	{
 		name:    "worker prints its usage beside a server",
 		release: server + "{name: worker, restart: always, argv: [echo, usage]}",
-		options: long,
+		options: shortRuns,
 		host:    outcomes{first: failedByExits, replacement: undone},
 		cluster: outcomes{first: outcome{status: 1, works: "2", message: "must set min_duration"}, replacement: undone},
 	},
 	{
-		// A run that lasts a second is taken for periodic work. On a busy host, even echo can take that long.
 		name:    "worker prints its usage after slow first runs",
 		release: server + "{name: worker, restart: always, cmdline: 'test $DEWAR_RUN -lt 3 && sleep 1.5; echo usage'}",
-		options: long,
+		options: shortRuns,
 		host:    outcomes{first: failedByExits, replacement: undone},
 		cluster: outcomes{first: outcome{status: 1, works: "2", message: "must set min_duration"}, replacement: undone},
 	},
