@@ -55,11 +55,16 @@ func newSmallDir(t *testing.T, kind string) task.Dir {
 // fillDisk fills the disk to the last byte.
 func fillDisk(t *testing.T, dir task.Dir) (free func()) {
 	t.Helper()
-	path := string(dir) + "/ballast"
-	load.FillDisk(t, path)
+	// ext4 can deny the last block to a large file, and still give it to an empty one such as a log.
+	paths := []string{string(dir) + "/ballast", string(dir) + "/last-block"}
+	for _, path := range paths {
+		load.FillDisk(t, path)
+	}
 	return func() {
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
+		for _, path := range paths {
+			if err := os.Remove(path); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 }
