@@ -98,6 +98,11 @@ func (d *Decision) assign(now time.Time, s *fsm.State, t *fsm.Task, fit place.Fi
 	d.Events = append(d.Events, fsm.Event{At: now, Assigned: a})
 }
 
+// assigns reports whether the decision assigns a task, which the State still shows as pending.
+func (d *Decision) assigns(t *fsm.Task) bool {
+	return slices.ContainsFunc(d.Events, func(e fsm.Event) bool { return e.Assigned != nil && e.Assigned.Task == t.ID })
+}
+
 // launchFor returns the Launch that accepts the offers of fit. It is valid until the next call.
 func (d *Decision) launchFor(fit place.Fit) *Launch {
 	index, found := d.launches[fit.Offers[0]]

@@ -169,7 +169,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	}
 	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
 	for _, tasks := range s.preemptors {
-		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return !l.isPending(t.ID) })
+		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return !l.isPending(t.ID) || d.assigns(t) })
 		if len(tasks) == 0 {
 			continue
 		}
