@@ -143,8 +143,8 @@ func (h *harness) printAgents() {
 func offerOf(id string, words []string) place.Offer {
 	o := place.Offer{ID: id, Agent: place.Agent{ID: words[0], Host: "host-" + words[0], IP: "192.0.2.1"}, Ports: []place.Range{{First: 31000, Last: 31009}}}
 	o.CPU, o.RAM, o.Disk = float64(parseInt(words[1])), 8<<30, 100<<30
-	if len(words) > 2 {
-		o.Agent.Attributes = map[string][]string{"rack": slices.Clone(words[2:])}
+	if rack := option(words, "rack", ""); rack != "" {
+		o.Agent.Attributes = map[string][]string{"rack": {rack}}
 	}
 	return o
 }

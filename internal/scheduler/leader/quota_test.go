@@ -29,7 +29,12 @@ func tierOf(j *task.Job, words []string) {
 		j.Compatibility = "aurora"
 	}
 	j.Priority = parseInt(option(words, "priority", "0"))
-	if dedicated := option(words, "dedicated", ""); dedicated != "" {
-		j.Constraints = map[string]string{task.Dedicated: dedicated}
+	for _, attribute := range []string{task.Dedicated, "rack"} {
+		if constraint := option(words, attribute, ""); constraint != "" {
+			if j.Constraints == nil {
+				j.Constraints = map[string]string{}
+			}
+			j.Constraints[attribute] = constraint
+		}
 	}
 }
