@@ -146,12 +146,7 @@ func (l *Leader) assignPending(now time.Time, d *Decision) {
 		}
 	}
 	l.pool.Commit()
-}
-
-// uncountLaunches removes the tasks of a decision from the pool. place.OfferPool.Find counted them, and
-// syncPool counts them again once they are applied.
-func (l *Leader) uncountLaunches(d *Decision) {
-	for _, launch := range d.Launches {
+	for _, launch := range d.Launches { // place.OfferPool.Find counted these tasks, and syncPool counts them again once they are applied
 		for _, t := range launch.Tasks {
 			l.pool.RemoveTask(string(t.Task.Job), launch.Agent)
 		}

@@ -257,8 +257,7 @@ func (l *Leader) useOffers(now time.Time, d *Decision) {
 	}
 	l.volumes.reconcile(now, d)
 	l.assignPending(now, d)
-	l.preempt(now, d) // the tasks that were just assigned count toward the limits of their jobs
-	l.uncountLaunches(d)
+	l.preempt(now, d)
 	if !l.searchHoldsOffers(now) {
 		l.regroupQuota(now, d)
 		l.declineOffers(now, d)

@@ -81,8 +81,8 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 		if l.preemptions.repeatsSearch { // the next search will probably be repeated too
 			interval -= offerSettleTime
 		}
-		if preempted := l.continueSearch(now, d); preempted {
-			l.preemptions.next = now.Add(interval) // more tasks may be waiting
+		if moreMayWait := l.continueSearch(now, d); moreMayWait {
+			l.preemptions.next = now.Add(interval)
 		} else if l.preemptions.search == nil && l.preemptions.repeatsSearch {
 			l.preemptions.next = now.Add(offerSettleTime)
 		}
@@ -153,10 +153,12 @@ func (l *Leader) searchHoldsOffers(now time.Time) bool {
 	return l.searchAwaitsOffers && now.Before(l.offerRequests.lastRevive.Add(offerTimeout))
 }
 
-// continueSearch examines the next batch of agents. After the last batch it ends the search, preempts
-// the victims, and reports whether there are any. A search that must be repeated ends at once.
-func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
+// continueSearch examines the next batch of agents. After the last batch it ends the search and preempts
+// the victims. It then reports whether more tasks may be waiting, because it found victims or postponed
+// a job. A search that must be repeated ends at once.
+func (l *Leader) continueSearch(now time.Time, d *Decision) (moreMayWait bool) {
 	eventsBefore := len(d.Events)
+	postponed := false
 	s := l.preemptions.search
 	agents := s.agents[:min(len(s.agents), maxAgentsPerDecision)]
 	s.agents = s.agents[len(agents):]
@@ -169,8 +171,14 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	}
 	candidates := func(agent string) []place.Victim { return byAgent.candidates(d.stops, agent) }
 	for _, tasks := range s.preemptors {
-		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return !l.isPending(t.ID) || d.assigns(t) })
+		tasks = slices.DeleteFunc(slices.Clone(tasks), func(t *fsm.Task) bool { return !l.isPending(t.ID) })
 		if len(tasks) == 0 {
+			continue
+		}
+		// The State and the pool do not show this Decision's assignments yet. They change how many
+		// vacancies the job needs, and where its limits allow them.
+		if isLastBatch && d.assignsTaskOf(tasks[0].Job) {
+			postponed = true
 			continue
 		}
 		for _, class := range classes {
@@ -196,7 +204,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (preempted bool) {
 	} else {
 		d.wakeAt(now)
 	}
-	return len(d.Events) > eventsBefore
+	return postponed || len(d.Events) > eventsBefore
 }
 
 // preemptorNeed returns what a vacancy must provide for a pending task.
