@@ -19,13 +19,17 @@ import (
 //  1. findPreemptors lists the tasks that have been pending for preemptionDelay.
 //  2. startSearch waits until the master has repeated the declined offers.
 //  3. continueSearch examines the agents, one batch in each Decision.
-//  4. addPreemptions proposes the victims on the best agents.
+//  4. claimVacancies chooses the victims on the best agents.
 //
 // Turnover is the starting and exiting of batch tasks. A search skips an agent with recent turnover,
 // because what is about to be offered there may make victims unnecessary. But an agent with many short
 // tasks would be skipped forever, although it may have the least important victims. So such a search
 // preempts nothing, and is repeated once, when those resources have been offered. The repetition ignores
 // further turnover. An exit before the first search thus never costs a victim.
+//
+// The State and the pool do not show the assignments of the Decision that ends a search. These change
+// how many vacancies a job needs, and where its limits allow them. So such a job is postponed to the
+// next search. It still claims its vacancies, so that less important jobs do not take them.
 
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
@@ -81,8 +85,8 @@ func (l *Leader) preempt(now time.Time, d *Decision) {
 		if l.preemptions.repeatsSearch { // the next search will probably be repeated too
 			interval -= offerSettleTime
 		}
-		if moreMayWait := l.continueSearch(now, d); moreMayWait {
-			l.preemptions.next = now.Add(interval)
+		if found := l.continueSearch(now, d); found {
+			l.preemptions.next = now.Add(interval) // more tasks may be waiting
 		} else if l.preemptions.search == nil && l.preemptions.repeatsSearch {
 			l.preemptions.next = now.Add(offerSettleTime)
 		}
@@ -153,12 +157,9 @@ func (l *Leader) searchHoldsOffers(now time.Time) bool {
 	return l.searchAwaitsOffers && now.Before(l.offerRequests.lastRevive.Add(offerTimeout))
 }
 
-// continueSearch examines the next batch of agents. After the last batch it ends the search and preempts
-// the victims. It then reports whether more tasks may be waiting, because it found victims or postponed
-// a job. A search that must be repeated ends at once.
-func (l *Leader) continueSearch(now time.Time, d *Decision) (moreMayWait bool) {
-	eventsBefore := len(d.Events)
-	postponed := false
+// continueSearch examines the next batch of agents. After the last batch it ends the search, preempts
+// the victims, and reports whether there are any. A search that must be repeated ends at once.
+func (l *Leader) continueSearch(now time.Time, d *Decision) (found bool) {
 	s := l.preemptions.search
 	agents := s.agents[:min(len(s.agents), maxAgentsPerDecision)]
 	s.agents = s.agents[len(agents):]
@@ -175,12 +176,6 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (moreMayWait bool) {
 		if len(tasks) == 0 {
 			continue
 		}
-		// The State and the pool do not show this Decision's assignments yet. They change how many
-		// vacancies the job needs, and where its limits allow them.
-		if isLastBatch && d.assignsTaskOf(tasks[0].Job) {
-			postponed = true
-			continue
-		}
 		for _, class := range classes {
 			class.preemptible = fsm.CanPreempt(&l.state.Config(tasks[0]).Job, &class.config.Job)
 		}
@@ -188,7 +183,16 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (moreMayWait bool) {
 		if isLastBatch {
 			// Unlike VacateAmong, Vacate also notices capacity that has become free on other agents.
 			vacancies := l.pool.Vacate(now, need, len(tasks), candidates)
-			l.addPreemptions(now, tasks, vacancies, byAgent, d)
+			events := l.claimVacancies(now, tasks, vacancies, byAgent, d)
+			if len(events) == 0 {
+				continue
+			}
+			found = true
+			if d.assignsTaskOf(tasks[0].Job) {
+				s.nextJob = l.firstSearchJob // postponed, so the job keeps its turn
+			} else {
+				d.Events = append(d.Events, events...)
+			}
 			continue
 		}
 		// The best agents of this batch advance to a later one. Each is chosen for only one job.
@@ -204,7 +208,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (moreMayWait bool) {
 	} else {
 		d.wakeAt(now)
 	}
-	return postponed || len(d.Events) > eventsBefore
+	return found
 }
 
 // preemptorNeed returns what a vacancy must provide for a pending task.
@@ -221,9 +225,9 @@ func (l *Leader) preemptorNeed(now time.Time, t *fsm.Task) place.Need {
 	return need
 }
 
-// addPreemptions adds an event for each vacancy that the SLA policies allow, and removes its agent from
-// byAgent.
-func (l *Leader) addPreemptions(now time.Time, tasks []*fsm.Task, vacancies []place.Vacancy, byAgent victims, d *Decision) {
+// claimVacancies returns an event for each vacancy that the SLA policies allow, and removes its agent
+// from byAgent.
+func (l *Leader) claimVacancies(now time.Time, tasks []*fsm.Task, vacancies []place.Vacancy, byAgent victims, d *Decision) (events []fsm.Event) {
 	for _, v := range vacancies {
 		p := &fsm.Preempted{Task: tasks[0].ID, Agent: v.Agent}
 		var stopped []*fsm.Task
@@ -237,10 +241,11 @@ func (l *Leader) addPreemptions(now time.Time, tasks []*fsm.Task, vacancies []pl
 		for _, t := range stopped {
 			d.stops.record(t, forReplacement)
 		}
-		d.Events = append(d.Events, fsm.Event{At: now, Preempted: p})
+		events = append(events, fsm.Event{At: now, Preempted: p})
 		tasks = tasks[1:]
 		delete(byAgent, v.Agent)
 	}
+	return events
 }
 
 // findPreemptors returns the tasks that have been pending long enough to preempt others,
