@@ -53,6 +53,7 @@ func TestOneHostLosesNoRequest(t *testing.T) {
 			t.Logf("%d of %d requests failed", len(result.Failures), result.Sent)
 			if lostSome := len(result.Failures) > 0; lostSome != c.losesSome || result.Sent == 0 {
 				t.Errorf("want failed requests: %t; got %v", c.losesSome, errors.Join(result.Failures...))
+				h.run(0, "dewar logs proxy proxy") // HAProxy says why it took a server out
 			}
 			h.checkGreeting("8001", c.greeting)
 			h.checkGreeting("8002", c.greeting)

@@ -126,7 +126,12 @@ func (s *scanner) scanCall(call *ast.CallExpr) {
 }
 
 func (s *scanner) scanPackage(lit *ast.CompositeLit) {
-	flags := map[string]*bool{"AnyUser": &s.pkg.AnyUser, "Integration": &s.pkg.Integration, "NoRace": &s.pkg.NoRace}
+	flags := map[string]*bool{
+		"Alone":       &s.pkg.Alone,
+		"AnyUser":     &s.pkg.AnyUser,
+		"Integration": &s.pkg.Integration,
+		"NoRace":      &s.pkg.NoRace,
+	}
 	for _, element := range lit.Elts {
 		field, ok := element.(*ast.KeyValueExpr)
 		if !ok {

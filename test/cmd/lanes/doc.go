@@ -18,8 +18,9 @@
 //
 // # Lanes
 //
-//	root                    all packages with the race detector, except NoRace ones
+//	root                    all packages with the race detector, except NoRace and Alone ones
 //	programs                the NoRace packages
+//	alone                   the Alone packages, when the other lanes have finished
 //	user                    packages that use the programs or call needs.User, as nobody
 //	released                the last release's tests, against the tree's programs
 //	view-v1, view-v2        selected tests in a mount namespace that shows one cgroup version of a hybrid host

@@ -29,6 +29,7 @@ type lane struct {
 	skip        string        // the value of go test -skip, if any
 	idleTimeout time.Duration // stop the lane if it prints nothing for this long; 0 means never
 	secondary   bool          // may run alongside any other lane; see runLanes
+	alone       bool          // runs alongside no other lane
 	cacheable   bool          // the tests do not use the programs, so go test may reuse their results
 	race        bool          // use the race detector
 	raceDir     string        // receives the reports of the race detector; set if it is used

@@ -16,6 +16,7 @@ import (
 const (
 	rootLane     = "root"     // as root, with the race detector
 	programsLane = "programs" // without it; in a short run, the smoke tests
+	aloneLane    = "alone"    // after the others
 	userLane     = "user"     // as an ordinary user
 	installLane  = "install"  // tests that boot their own guests
 	unitsLane    = "units"    // only in a short run
@@ -98,7 +99,7 @@ func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 		return nil, missingLanes{}, fmt.Errorf("prepare the tests of the last release: %w", err)
 	}
 	if os.Geteuid() != 0 {
-		lanes := append(p.filter(p.splitByRace(userLane)...), released...)
+		lanes := append(p.filter(p.currentUserLanes(userLane)...), released...)
 		return lanes, missingLanes{root: true, guests: errors.New("they require root")}, nil
 	}
 	ordinary, err := p.ordinaryUserLane()
@@ -125,7 +126,7 @@ func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 	if err := p.copyPrograms(lanes); err != nil {
 		return nil, missingLanes{}, err
 	}
-	return append(p.filter(p.splitByRace(rootLane)...), lanes...), missing, nil
+	return append(p.filter(p.currentUserLanes(rootLane)...), lanes...), missing, nil
 }
 
 // filter returns those host lanes that were requested and have packages.
@@ -142,14 +143,19 @@ func (p *planner) hostLane(name, description string, keep func(*testPackage) boo
 	return l
 }
 
-// splitByRace returns two lanes that together run all packages as the current user: the named
-// one with the race detector, and one for the packages that have opted out of it.
-func (p *planner) splitByRace(name string) []*lane {
+// currentUserLanes returns lanes that together run all packages as the current user: the named one
+// with the race detector, one for the packages that have opted out of it, and one for those that
+// need an idle host.
+func (p *planner) currentUserLanes(name string) []*lane {
 	uid := fmt.Sprintf("uid %d", os.Geteuid())
-	raced := p.hostLane(name, uid, func(pkg *testPackage) bool { return !pkg.declared.NoRace })
+	raced := p.hostLane(name, uid, func(pkg *testPackage) bool { return !pkg.declared.NoRace && !pkg.declared.Alone })
 	raced.race = true
-	others := p.hostLane(programsLane, uid+", without the race detector", func(pkg *testPackage) bool { return pkg.declared.NoRace })
-	return []*lane{raced, others}
+	others := p.hostLane(programsLane, uid+", without the race detector", func(pkg *testPackage) bool {
+		return pkg.declared.NoRace && !pkg.declared.Alone
+	})
+	alone := p.hostLane(aloneLane, uid+", on an idle host", func(pkg *testPackage) bool { return pkg.declared.Alone })
+	alone.alone = true
+	return []*lane{raced, others, alone}
 }
 
 // shortLanes returns the lanes of a short run: the unit tests, and the quick tests or the smoke

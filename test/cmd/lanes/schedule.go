@@ -13,14 +13,16 @@ import (
 )
 
 // runLanes runs two lanes at a time, because tests mostly wait. With more concurrency, tests that
-// measure time fail too often. One of the two is always a secondary lane. Failed tests are rerun
-// afterwards, on an otherwise idle host. The results are in the order of the lanes.
+// measure time fail too often. One of the two is always a secondary lane. The lanes that run alone
+// and the reruns of failed tests follow, on an otherwise idle host. The results are in the order of
+// the lanes.
 func runLanes(w io.Writer, lanes []*lane, o options) ([]results, error) {
 	w = &lockedWriter{w: w}
 	all := make([]results, len(lanes))
-	primary, secondary := queueLanes(lanes, false), queueLanes(lanes, true)
-	group, ctx := errgroup.WithContext(context.Background())
-	runQueue := func(queue <-chan int) (err error) {
+	primary := queueLanes(lanes, func(l *lane) bool { return !l.secondary && !l.alone })
+	secondary := queueLanes(lanes, func(l *lane) bool { return l.secondary })
+	alone := queueLanes(lanes, func(l *lane) bool { return l.alone })
+	runQueue := func(ctx context.Context, queue <-chan int) (err error) {
 		for i := range queue {
 			if ctx.Err() != nil {
 				break
@@ -32,14 +34,18 @@ func runLanes(w io.Writer, lanes []*lane, o options) ([]results, error) {
 		}
 		return nil
 	}
-	group.Go(func() error { return runQueue(secondary) })
+	group, ctx := errgroup.WithContext(context.Background())
+	group.Go(func() error { return runQueue(ctx, secondary) })
 	group.Go(func() error {
-		if err := runQueue(primary); err != nil {
+		if err := runQueue(ctx, primary); err != nil {
 			return err
 		}
-		return runQueue(secondary)
+		return runQueue(ctx, secondary)
 	})
-	err := group.Wait()
+	if err := group.Wait(); err != nil {
+		return all, err
+	}
+	err := runQueue(context.Background(), alone)
 	if err != nil || o.noRetry {
 		return all, err
 	}
@@ -52,11 +58,11 @@ func runLanes(w io.Writer, lanes []*lane, o options) ([]results, error) {
 	return all, nil
 }
 
-// queueLanes returns a closed channel with the indexes of the secondary lanes, or of the others.
-func queueLanes(lanes []*lane, secondary bool) <-chan int {
+// queueLanes returns a closed channel with the indexes of the lanes for which keep returns true.
+func queueLanes(lanes []*lane, keep func(*lane) bool) <-chan int {
 	queue := make(chan int, len(lanes))
 	for i, l := range lanes {
-		if l.secondary == secondary {
+		if keep(l) {
 			queue <- i
 		}
 	}

@@ -112,4 +112,8 @@ type Package struct {
 	// NoRace runs the package without the race detector. It is for slow packages whose code
 	// has no concurrency or runs in other processes.
 	NoRace bool
+
+	// Alone runs the package after all others, without the race detector. It is for tests whose
+	// tasks must keep up with a load: their cgroups get little CPU beside compilers and guests.
+	Alone bool
 }
