@@ -114,6 +114,6 @@ type Package struct {
 	NoRace bool
 
 	// Alone runs the package after all others, without the race detector. It is for tests whose
-	// tasks must keep up with a load: their cgroups get little CPU beside compilers and guests.
+	// tasks must keep up with a load: their cgroups get little CPU while compilers and guests run.
 	Alone bool
 }
