@@ -98,10 +98,9 @@ func (d *Decision) assign(now time.Time, s *fsm.State, t *fsm.Task, fit place.Fi
 	d.Events = append(d.Events, fsm.Event{At: now, Assigned: a})
 }
 
-// assignsTaskOf reports whether the decision assigns any task of a job.
-func (d *Decision) assignsTaskOf(job fsm.Key) bool {
-	isOfJob := func(t Launched) bool { return t.Task.Job == job }
-	return slices.ContainsFunc(d.Launches, func(l Launch) bool { return slices.ContainsFunc(l.Tasks, isOfJob) })
+// assigns reports whether the decision assigns a task, which the State still shows as pending.
+func (d *Decision) assigns(t *fsm.Task) bool {
+	return slices.ContainsFunc(d.Events, func(e fsm.Event) bool { return e.Assigned != nil && e.Assigned.Task == t.ID })
 }
 
 // launchFor returns the Launch that accepts the offers of fit. It is valid until the next call.

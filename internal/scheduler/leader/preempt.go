@@ -19,17 +19,13 @@ import (
 //  1. findPreemptors lists the tasks that have been pending for preemptionDelay.
 //  2. startSearch waits until the master has repeated the declined offers.
 //  3. continueSearch examines the agents, one batch in each Decision.
-//  4. claimVacancies chooses the victims on the best agents.
+//  4. addPreemptions proposes the victims on the best agents.
 //
 // Turnover is the starting and exiting of batch tasks. A search skips an agent with recent turnover,
 // because what is about to be offered there may make victims unnecessary. But an agent with many short
 // tasks would be skipped forever, although it may have the least important victims. So such a search
 // preempts nothing, and is repeated once, when those resources have been offered. The repetition ignores
 // further turnover. An exit before the first search thus never costs a victim.
-//
-// The State and the pool do not show the assignments of the Decision that ends a search. These change
-// how many vacancies a job needs, and where its limits allow them. So such a job is postponed to the
-// next search. It still claims its vacancies, so that less important jobs do not take them.
 
 const (
 	preemptionDelay      = time.Minute      // how long a task is pending before it may preempt others
@@ -61,6 +57,7 @@ type search struct {
 	agents []string // IDs of the agents still to examine
 
 	skipped bool // whether an agent was skipped for turnover
+	found   bool // whether victims were found
 	nextJob int  // Leader.firstSearchJob after this search and its repetition
 }
 
@@ -183,16 +180,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (found bool) {
 		if isLastBatch {
 			// Unlike VacateAmong, Vacate also notices capacity that has become free on other agents.
 			vacancies := l.pool.Vacate(now, need, len(tasks), candidates)
-			events := l.claimVacancies(now, tasks, vacancies, byAgent, d)
-			if len(events) == 0 {
-				continue
-			}
-			found = true
-			if d.assignsTaskOf(tasks[0].Job) {
-				s.nextJob = l.firstSearchJob // postponed, so the job keeps its turn
-			} else {
-				d.Events = append(d.Events, events...)
-			}
+			l.addPreemptions(now, tasks, vacancies, byAgent, d)
 			continue
 		}
 		// The best agents of this batch advance to a later one. Each is chosen for only one job.
@@ -208,7 +196,7 @@ func (l *Leader) continueSearch(now time.Time, d *Decision) (found bool) {
 	} else {
 		d.wakeAt(now)
 	}
-	return found
+	return s.found
 }
 
 // preemptorNeed returns what a vacancy must provide for a pending task.
@@ -225,9 +213,10 @@ func (l *Leader) preemptorNeed(now time.Time, t *fsm.Task) place.Need {
 	return need
 }
 
-// claimVacancies returns an event for each vacancy that the SLA policies allow, and removes its agent
-// from byAgent.
-func (l *Leader) claimVacancies(now time.Time, tasks []*fsm.Task, vacancies []place.Vacancy, byAgent victims, d *Decision) (events []fsm.Event) {
+// addPreemptions adds an event for each vacancy that the SLA policies allow, and removes its agent from
+// byAgent. A task that this Decision assigns gets no event, because the State would reject it. Its
+// vacancy is still removed, so that a less important job does not take it before the next search.
+func (l *Leader) addPreemptions(now time.Time, tasks []*fsm.Task, vacancies []place.Vacancy, byAgent victims, d *Decision) {
 	for _, v := range vacancies {
 		p := &fsm.Preempted{Task: tasks[0].ID, Agent: v.Agent}
 		var stopped []*fsm.Task
@@ -241,11 +230,13 @@ func (l *Leader) claimVacancies(now time.Time, tasks []*fsm.Task, vacancies []pl
 		for _, t := range stopped {
 			d.stops.record(t, forReplacement)
 		}
-		events = append(events, fsm.Event{At: now, Preempted: p})
+		if !d.assigns(tasks[0]) {
+			d.Events = append(d.Events, fsm.Event{At: now, Preempted: p})
+		}
+		l.preemptions.search.found = true
 		tasks = tasks[1:]
 		delete(byAgent, v.Agent)
 	}
-	return events
 }
 
 // findPreemptors returns the tasks that have been pending long enough to preempt others,
