@@ -171,7 +171,8 @@ func (r *taskReader) foldRecord(payload []byte) (machine.Entry, bool) {
 }
 
 // isDiskFull reports whether the disk is too full to start another run. The supervisor has no
-// space to record that in the journal.
+// space to record that in the journal. A full ext4 still reports some blocks as free for root, so
+// for root's tasks the result can be false although no run starts; see disk.ProbeFull.
 func (r *taskReader) isDiskFull() (bool, error) {
 	info, err := os.Lstat(r.dir.Journal())
 	if err != nil || r.machine.TaskState.IsTerminal() {

@@ -2,7 +2,8 @@
 //
 // It is a client of the scheduler's ordinary API. It stores nothing locally and takes no lock. Every action
 // is planned from the state of the cluster, so the command can be killed at any point and repeated on any
-// host.
+// host. The scheduler holds no lock either, and undoes no deployment by itself, so an abandoned one cannot
+// block a fix. The price is that the command must keep running to start later jobs.
 //
 // # Terms
 //

@@ -157,6 +157,7 @@ func (p *httpProber) readResponse(conn net.Conn, c *task.HTTPCheck) (result heal
 	}
 	mismatch := p.statusMismatch(response.StatusCode)
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody))
+	// A body that stalls or is truncated fails the probe, even if any body is accepted.
 	if err == nil && mismatch == "" && p.check.Expect == "" {
 		_, err = io.Copy(io.Discard, response.Body)
 	}

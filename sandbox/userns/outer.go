@@ -16,7 +16,9 @@ import (
 	"github.com/dewarhq/dewar/internal/nss"
 )
 
-// NewOuter creates the outer namespace of the calling unprivileged user.
+// NewOuter creates the outer namespace of the calling unprivileged user. newuidmap looks that user up
+// itself, so for a user from a directory service such as LDAP, NewOuter fails during an outage. A
+// process can then restart only while another process keeps its task's namespaces.
 func NewOuter() (*os.File, error) { return createNamespace(mapOuter) }
 
 // CheckOuter returns a descriptive error if the calling user cannot create an outer namespace.

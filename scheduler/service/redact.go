@@ -15,7 +15,8 @@ const placeholder = "set"
 
 // secretRules maps each value of the struct tag "secret" to the function that redacts the
 // strings in such a field, including those in its slices and its map values. A field without
-// the tag is treated like "no". Every string field of task.Job must have the tag.
+// the tag is treated like "no". Every string field of task.Job must have the tag, because a
+// separate list of secret fields would miss new ones.
 var secretRules = map[string]func(string) string{
 	"no":      text.RedactURLs, // public, except for the credentials of URLs in it
 	"value":   func(string) string { return placeholder },

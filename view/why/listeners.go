@@ -124,7 +124,8 @@ func (x *explainer) findCheck(id machine.CheckID) task.Check {
 	return task.Check{}
 }
 
-// describeLiveListeners describes the ports of a running process, if the host may be inspected.
+// describeLiveListeners describes the ports of a running process, if the host may be inspected. It
+// cannot see into a private network, whose ports are known only once a check has stopped the run.
 func (x *explainer) describeLiveListeners(p *machine.ProcessState) string {
 	members := make(map[int]bool)
 	for _, s := range x.liveMembers(p) {

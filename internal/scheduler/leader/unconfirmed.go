@@ -48,7 +48,8 @@ func (r *reconciler) giveUpUnconfirmed(now time.Time, unreported []*fsm.Task, d 
 	}
 }
 
-// silenceLimit returns for how much of a session the master may leave a task unconfirmed.
+// silenceLimit returns for how much of a session the master may leave a task unconfirmed. A service's task
+// on a host whose drain is past its deadline gets only the time for one reconciliation.
 func silenceLimit(s *fsm.State, t *fsm.Task, now time.Time) time.Duration {
 	job := &s.Config(t).Job
 	drain := s.Drains[t.Host]

@@ -25,6 +25,9 @@ import (
 // and releases them when it sees the surplus. For the same reason, a deleted volume's disk stays
 // reserved until an offer has all of it as plain reserved disk, which proves the deletion.
 //
+// A task starts only after an offer has shown its volumes. Otherwise, after a failover, nobody would
+// know whether an unconfirmed volume holds data. That costs one more offer before the first start.
+//
 // Operation IDs would not help: an ID is not an idempotency key, so offers would have to be compared
 // with the State anyway. Without them, the reason for a failed operation is only in the master's log.
 
