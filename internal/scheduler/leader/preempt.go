@@ -293,11 +293,11 @@ func (r lowestRanks) isOutrankedBy(j *task.Job) bool {
 }
 
 // overdueTasks returns the tasks of a queue that have been pending for preemptionDelay. It omits
-// one task, the oldest first, for each agent in service that is already earmarked for the job.
+// one task, the oldest first, for each agent that is already earmarked for the job.
 func (l *Leader) overdueTasks(now time.Time, q *queue, d *Decision) (tasks []*fsm.Task) {
 	earmarked := 0
 	for id := range l.earmarks.preempted {
-		if a := l.state.Agents[id]; a.EarmarkedFor == q.job && !l.isOutOfService(a) {
+		if l.state.Agents[id].EarmarkedFor == q.job {
 			earmarked++
 		}
 	}

@@ -32,7 +32,7 @@ type lostPreemption struct {
 func (l *Leader) lostPreemptions(now time.Time) map[string]lostPreemption {
 	var lost map[string]lostPreemption
 	for id, a := range l.state.Agents {
-		if a.EarmarkedFor == "" || l.isOutOfService(a) {
+		if a.EarmarkedFor == "" || l.agents.isLost(id) || l.state.Drains[a.Host] != nil {
 			continue
 		}
 		freed, ok := l.freedAt(a)
@@ -42,12 +42,6 @@ func (l *Leader) lostPreemptions(now time.Time) map[string]lostPreemption {
 		}
 	}
 	return lost
-}
-
-// isOutOfService reports whether an agent is lost or drained. What a preemption has freed there is then
-// of no use, but no other framework is to blame, so the job may preempt elsewhere.
-func (l *Leader) isOutOfService(a *fsm.Agent) bool {
-	return l.agents.isLost(a.ID) || l.state.Drains[a.Host] != nil
 }
 
 // freedAt returns when the last victim on an earmarked agent exited. ok is false if a victim has not
