@@ -15,6 +15,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/internal/proc"
+	"github.com/dewarhq/dewar/supervisor/control"
+	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -52,9 +54,15 @@ func (h *host) server(version string) int {
 	return pid
 }
 
+// waitForServer waits until a version's server runs and the supervisor responds, and returns the
+// server's PID. A supervisor starts its first processes before it creates its control socket.
 func (h *host) waitForServer(version string) int {
 	h.t.Helper()
 	wait.Until(h.t, "version "+version+" to run", func() bool { return h.server(version) != 0 })
+	dir := task.Dir(filepath.Join(h.root, "svc"))
+	wait.Until(h.t, "the supervisor to respond", func() bool {
+		return control.Do(h.t.Context(), dir, control.PathStatus, nil, nil) == nil
+	})
 	return h.server(version)
 }
 
