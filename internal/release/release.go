@@ -7,7 +7,7 @@ import (
 
 // Number is the version that this tree is, or will be released as. The Makefile and
 // packaging/release.sh read it from this line.
-const Number = "0.16.0"
+const Number = "0.17.0"
 
 // Version returns the version of the running program. linked is what the linker has set, which is
 // empty after "go build" or "go install".
