@@ -34,13 +34,13 @@ func TestSimpleRunOnTerminal(t *testing.T) {
 	}
 }
 
-// A task that the last release has started writes to the console, and can still be attached to.
+// A task that 0.15 has started writes to the console, and can still be attached to.
 func TestSimpleRunAttachesToReleasedTask(t *testing.T) {
 	needs.Time(t)
 	needs.AnyUser(t)
 	s := newShell(t)
 	args := []string{"--task-id", "t", "--", "until test -e go; do echo row; sleep 0.05; done; echo last"}
-	released := exec.Command(programs.LastRelease().Program(t, "dewar"), append([]string{"simplerun", "--detach"}, args...)...)
+	released := exec.Command(programs.Version(15).Program(t, "dewar"), append([]string{"simplerun", "--detach"}, args...)...)
 	released.Env = append(os.Environ(), s.env...)
 	if out, err := released.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -86,7 +86,7 @@ processes:
 	}
 }
 
-// A task of the last release lacks the new defaults. It is still what its file describes, but a deployment
+// A task of 0.15 lacks the new defaults. It is still what its file describes, but a deployment
 // applies them.
 func TestCompareNewDefaults(t *testing.T) {
 	const text = "name: t\nprocesses: [{name: p, cmdline: serve, check: {http: {port: 80}}}]"
@@ -103,7 +103,7 @@ func TestCompareNewDefaults(t *testing.T) {
 	checkDiff(t, CompareDeployment, req, l, "private: false → true (new default)")
 }
 
-// The last release has not stored which variables are from an env_file.
+// 0.15 has not stored which variables are from an env_file.
 func TestCompareHidesVariablesOfUnknownOrigin(t *testing.T) {
 	const text = "name: t\nenv: {A: secret}\nprocesses: [{name: p, cmdline: serve}]"
 	l := mustPrepare(t, Request{File: parse(t, text)})

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
@@ -17,19 +16,15 @@ func jobWithKey(jobFields, value string) string {
 		task: {resources: {cpu: 1, ram: 1GB}, processes: [{name: p, cmdline: serve, env: {KEY: %s}}]}}]`, jobFields, value)
 }
 
-// Values are shown only if both clients have listed the variables from an env_file, and the log could store that.
+// Values are shown only if both clients have listed the variables from an env_file.
 func TestRevisionOfUnknownOrigin(t *testing.T) {
 	const schedule = "cron_schedule: 0 0 1 7 *"
-	for _, tt := range []struct {
-		format      int
-		names, want string
-	}{
-		{fsm.Format, "x-dewar-env-file-names: []", `"a" → "b"`},
-		{fsm.Format, "x-dewar-env-file-names: null", `"xxxxx" → "xxxxx"`},
-		{fsm.Format, "", `"xxxxx" → "xxxxx"`},
-		{fsm.LastReleaseFormat, "x-dewar-env-file-names: []", `"xxxxx" → "xxxxx"`},
+	for _, tt := range []struct{ names, want string }{
+		{"x-dewar-env-file-names: []", `"a" → "b"`},
+		{"x-dewar-env-file-names: null", `"xxxxx" → "xxxxx"`},
+		{"", `"xxxxx" → "xxxxx"`},
 	} {
-		f := newFixture(t, service.Config{Store: openStore(t, store.Config{MaxFormat: tt.format})})
+		f := newFixture(t, service.Config{Store: openStore(t, store.Config{})})
 		f.mustDo("POST", "/v1/jobs", jobWithKey(schedule, "a")+"\n"+tt.names, nil)
 		job := readJob(t, jobWithKey(schedule, "b"))
 		job.EnvFileNames = []string{}
@@ -42,7 +37,7 @@ func TestRevisionOfUnknownOrigin(t *testing.T) {
 		}
 		want := []string{"task.processes[p].env.KEY: " + tt.want}
 		if got := list.Revisions[0].Diff.Lines; !slices.Equal(got, want) {
-			t.Errorf("format %d, %q: got %q, want %q", tt.format, tt.names, got, want)
+			t.Errorf("%q: got %q, want %q", tt.names, got, want)
 		}
 	}
 }

@@ -2,16 +2,13 @@ package api
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/scheduler/service"
-	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
@@ -48,45 +45,25 @@ func (f *fixture) describeDefaults(name string) (description string) {
 }
 
 // A job gets the same defaults whether its file is posted, or read by a client that sends all fields.
-func TestNewDefaultsFollowLogFormat(t *testing.T) {
-	for format, want := range map[int]string{
-		fsm.LastReleaseFormat: "[] group group",
-		fsm.Format:            "[follow_redirects private_data signal_leftovers] main group",
-	} {
-		f := newFixture(t, service.Config{Store: openStore(t, store.Config{MaxFormat: format})})
-		f.mustDo("POST", "/v1/jobs", jobWithNewDefaults("posted", "", ""), nil)
-		job := readJob(t, jobWithNewDefaults("read", "service: true,", ""))
-		if _, err := f.client().CreateJob(t.Context(), job); err != nil {
-			t.Fatal(err)
+func TestNewDefaults(t *testing.T) {
+	const want = "[follow_redirects private_data signal_leftovers] main group"
+	f := newFixture(t, service.Config{})
+	f.mustDo("POST", "/v1/jobs", jobWithNewDefaults("posted", "", ""), nil)
+	job := readJob(t, jobWithNewDefaults("read", "service: true,", ""))
+	if _, err := f.client().CreateJob(t.Context(), job); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"posted", "read"} {
+		if got := f.describeDefaults(name); got != want {
+			t.Errorf("job %s: got %s, want %s", name, got, want)
 		}
-		for _, name := range []string{"posted", "read"} {
-			if got := f.describeDefaults(name); got != want {
-				t.Errorf("format %d, job %s: got %s, want %s", format, name, got, want)
-			}
-		}
-		if diff, err := f.client().DiffJob(t.Context(), job); err != nil || len(diff.Lines) > 0 {
-			t.Errorf("format %d: the diff of the same file is %+v, %v", format, diff, err)
-		}
-		if got := f.store.Format(); got != format {
-			t.Errorf("the log has format %d, want %d", got, format)
-		}
+	}
+	if diff, err := f.client().DiffJob(t.Context(), job); err != nil || len(diff.Lines) > 0 {
+		t.Errorf("the diff of the same file is %+v, %v", diff, err)
 	}
 }
 
-// The check that precedes a deployment fails too, so that none of its jobs is changed.
-func TestNewFieldRequiresLogFormat(t *testing.T) {
-	f := newFixture(t, service.Config{Store: openStore(t, store.Config{MaxFormat: fsm.LastReleaseFormat})})
-	text := jobWithNewDefaults("web", "", "behaviors: [follow_redirects],")
-	for _, path := range []string{"/v1/jobs?check=true", "/v1/jobs", "/v1/jobs/www/prod/web/diff"} {
-		var refusal v1.Refusal
-		status := f.do("POST", path, text, &refusal)
-		if status != http.StatusConflict || !strings.Contains(refusal.Error, "sets behaviors, which requires log format 12") {
-			t.Errorf("%s: got status %d and %q", path, status, refusal.Error)
-		}
-	}
-}
-
-// A job of the last release keeps its defaults until it is deployed again. For a batch job, they are no
+// A job of 0.15 keeps its defaults until it is deployed again. For a batch job, they are no
 // reason to do that.
 func TestUnchangedFileAfterUpgrade(t *testing.T) {
 	f := newFixture(t, service.Config{})
@@ -116,17 +93,15 @@ func TestUnchangedFileAfterUpgrade(t *testing.T) {
 
 func TestDefaultCollisionPolicy(t *testing.T) {
 	for _, test := range []struct {
-		format int
 		fields string
 		want   task.Collision
 	}{
-		{fsm.Format, "", task.CollisionQueue},
-		{fsm.Format, "cron_collision_policy: kill,", task.CollisionKill},
-		{fsm.Format, "cron_collision_policy: KILL_EXISTING,", task.CollisionKill},
-		{fsm.Format, "compatibility: aurora,", task.CollisionKill},
-		{fsm.LastReleaseFormat, "", task.CollisionKill},
+		{"", task.CollisionQueue},
+		{"cron_collision_policy: kill,", task.CollisionKill},
+		{"cron_collision_policy: KILL_EXISTING,", task.CollisionKill},
+		{"compatibility: aurora,", task.CollisionKill},
 	} {
-		f := newFixture(t, service.Config{Store: openStore(t, store.Config{MaxFormat: test.format})})
+		f := newFixture(t, service.Config{})
 		fields := "cron_schedule: '@yearly', " + test.fields
 		f.mustDo("POST", "/v1/jobs", jobWithNewDefaults("posted", fields, ""), nil)
 		if _, err := f.client().CreateJob(t.Context(), readJob(t, jobWithNewDefaults("read", fields, ""))); err != nil {
@@ -135,7 +110,7 @@ func TestDefaultCollisionPolicy(t *testing.T) {
 		f.store.View(func(state *fsm.State) {
 			for key, job := range state.Jobs {
 				if got := job.CurrentJob().CronCollision; got != test.want {
-					t.Errorf("format %d, fields %q: %s has the policy %s, want %s", test.format, test.fields, key, got, test.want)
+					t.Errorf("fields %q: %s has the policy %s, want %s", test.fields, key, got, test.want)
 				}
 			}
 		})

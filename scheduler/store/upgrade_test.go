@@ -97,8 +97,8 @@ func TestRestoreKeepsLastReleaseFormat(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, part := range loggedParts(t, s) {
-		if !part.At.IsZero() {
-			t.Error("the log has the time of the restore")
+		if field, format := since.NewestField(&part); format > fsm.LastReleaseFormat {
+			t.Errorf("the log has %s, which requires format %d", field, format)
 		}
 	}
 	for record := range stateOf(s).Records() {

@@ -1,13 +1,10 @@
 package cluster_test
 
 import (
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/cluster"
 )
@@ -22,22 +19,15 @@ func TestSlowCronRunFinishes(t *testing.T) {
 	})
 }
 
-// A job that was stored with the last release's default keeps it, until its file is deployed again.
+// A job that was stored with the default of 0.15 keeps it, until its file is deployed again.
 func TestStoredCronJobKeepsPolicy(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
-		node := f.Nodes[0]
-		flags := node.Flags
-		node.Kill()
-		node.Empty()
-		node.Flags = append(slices.Clone(flags), "--max-log-format", strconv.Itoa(fsm.LastReleaseFormat))
-		node.Start()
-		f.Leader()
-		file := f.JobFile("dump", slowCronJob+batchOf("exit=7m status=0"))
-		f.Dewar("job", "run", file)
+		dump := slowCronJob + batchOf("exit=7m status=0")
+		f.Dewar("job", "run", f.JobFile("dump", "cron_collision_policy: kill, "+dump))
+		file := f.JobFile("dump", dump)
 
-		node.Kill()
-		node.Flags = flags
-		node.Start()
+		f.Nodes[0].Kill()
+		f.Nodes[0].Start()
 		time.Sleep(16 * time.Minute)
 		f.expectRuns("dump", 0, 2)
 		if output, _ := f.TryDewar("job", "diff", file); !strings.Contains(output, `cron_collision_policy: "kill" → "queue" (new default)`) {

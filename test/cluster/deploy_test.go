@@ -276,31 +276,24 @@ func TestRunRequiresCurrentEvidence(t *testing.T) {
 	})
 }
 
-// A change of keep_logs reaches the tasks. In the last release's format it cannot, so the deployment warns.
+// A change of keep_logs reaches the tasks.
 func TestDeployKeepLogs(t *testing.T) {
-	for format, replaces := range map[string]bool{"11": false, "12": true} {
-		t.Run(format, func(t *testing.T) {
-			run(t, cluster.Config{Hosts: 1, Flags: []string{"--max-log-format=" + format}}, func(f fixture) {
-				const warning = "the change of keep_logs does not reach running tasks"
-				plain := cluster.Service("v1")
-				f.Dewar("job", "run", f.JobFile("web", plain))
-				launches := 1
-				for _, spec := range []string{
-					cluster.Service("v1", "keep_logs: [web]"),
-					plain,
-					strings.Replace(plain, "restart: always", "restart: always, logger: {mode: standard}", 1),
-				} {
-					output, status := f.TryDewar("job", "run", f.JobFile("web", spec))
-					if status != 0 || strings.Contains(output, warning) == replaces || strings.Contains(output, "up to date") {
-						f.Errorf("deploying %s: status %d\n%s", spec, status, output)
-					}
-					if replaces {
-						launches++
-					}
-					f.expect(0, "job run "+f.JobFile("web", spec), "unchanged")
-					f.expectLaunches("web", launches)
-				}
-			})
-		})
-	}
+	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
+		plain := cluster.Service("v1")
+		f.Dewar("job", "run", f.JobFile("web", plain))
+		launches := 1
+		for _, spec := range []string{
+			cluster.Service("v1", "keep_logs: [web]"),
+			plain,
+			strings.Replace(plain, "restart: always", "restart: always, logger: {mode: standard}", 1),
+		} {
+			output, status := f.TryDewar("job", "run", f.JobFile("web", spec))
+			if status != 0 || strings.Contains(output, "does not reach running tasks") || strings.Contains(output, "up to date") {
+				f.Errorf("deploying %s: status %d\n%s", spec, status, output)
+			}
+			launches++
+			f.expect(0, "job run "+f.JobFile("web", spec), "unchanged")
+			f.expectLaunches("web", launches)
+		}
+	})
 }

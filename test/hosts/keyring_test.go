@@ -125,9 +125,9 @@ func TestWithoutKeyrings(t *testing.T) {
 	h.dewar(0, "exec", "svc", "--", "true")
 }
 
-func TestTaskOfLastReleaseKeepsCallersKeyring(t *testing.T) {
+func TestTaskOf015KeepsCallersKeyring(t *testing.T) {
 	needs.Root(t)
-	released := programs.LastRelease().Program(t, "dewar")
+	released := programs.Version(15).Program(t, "dewar")
 	h := newHost(t)
 	h.logIn()
 	current := h.program

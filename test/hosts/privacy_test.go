@@ -162,7 +162,7 @@ func TestAdministratorsACLIsKept(t *testing.T) {
 	setfacl := needs.Program(t, "setfacl")
 	for name, dewar := range map[string]func(*testing.T) string{
 		"this release": func(t *testing.T) string { return programs.Path(t, "dewar") },
-		"last release": func(t *testing.T) string { return programs.LastRelease().Program(t, "dewar") },
+		"0.15":         func(t *testing.T) string { return programs.Version(15).Program(t, "dewar") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			first := dewar(t)
@@ -198,8 +198,8 @@ func TestUndoRestoresAccess(t *testing.T) {
 	h.wantAccess(strangerUID, "")
 }
 
-func TestTaskOfLastReleaseStaysOpen(t *testing.T) {
-	released := programs.LastRelease().Program(t, "dewar")
+func TestTaskOf015StaysOpen(t *testing.T) {
+	released := programs.Version(15).Program(t, "dewar")
 	h := newHostWithACLs(t)
 	current := h.program
 	h.program = released

@@ -73,7 +73,7 @@ dewar job create /tmp/job.yaml
 await test -s /run/member.pid
 member=$(cat /run/member.pid)
 await job_runs
-list_as_nobody
+check_closed
 
 says 'task server upgraded from' install_both new
 check_host

@@ -24,7 +24,7 @@ func testUpgrades(t *testing.T, dist string) {
 	})
 	t.Run("conffile", func(t *testing.T) {
 		needs.Program(t, "qemu-system-x86_64")
-		release014 := programs.Releases[13] // the last one in which scheduler.yaml is a conffile
+		release014 := programs.Version(14) // the last one in which scheduler.yaml is a conffile
 		debs := collectDebs(t, buildReleasePackages(t, release014), dist)
 		disk := filepath.Join(t.TempDir(), "disk")
 		mustRun(t, programs.Path(t, "test/vm"), "-fetch", "-disk", disk)

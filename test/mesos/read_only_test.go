@@ -250,8 +250,7 @@ func TestReadOnlyDiskWithOldShim(t *testing.T) {
 	needs.Time(t)
 	needs.FullCheck(t)
 	t.Parallel()
-	const release014 = 13
-	oldShim := programs.Releases[release014].Program(t, "dewar-shim")
+	oldShim := programs.Version(14).Program(t, "dewar-shim")
 	shim, executor := programs.Path(t, "dewar-shim"), programs.Path(t, "dewar-executor")
 	withOldShim := readOnlyCase{name: "old-shim", first: []trait{isDaemon}, second: []trait{isDaemon, usesPort}, status: 1}
 

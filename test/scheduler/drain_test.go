@@ -14,7 +14,6 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/agent"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/support/needs"
-	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // newHosts starts agents whose hosts are host0, host1 and so on, and a scheduler.
@@ -129,18 +128,4 @@ func TestMesosMaintenance(t *testing.T) {
 	f.waitFor("the end of the drain, with no task pending", func() bool { return len(f.drainedHosts()) == 0 })
 	f.mustDo(http.MethodPost, job+"/scale", v1.Scale{Instances: 4}, nil)
 	f.waitFor("the fourth instance", func() bool { return len(f.running(job)) == 4 })
-}
-
-// A leader of the last release cannot be made to look for a new idle host, so its drain must not fail.
-func TestDrainWaitWithLeaderOfLastRelease(t *testing.T) {
-	needs.AnyUser(t)
-	needs.Time(t)
-	t.Parallel()
-	f := newCluster(t, 1, true)
-	f.node = f.newNode()
-	f.bin = programs.LastRelease().Dir(t)
-	f.startNode(f.node)
-	f.waitForLeader()
-	c := f.newCLIUser()
-	c.checkContains(c.dewar(0, "cluster", "drain", "--wait", "joined"), `"joined" is unknown`, "recorded anyway")
 }

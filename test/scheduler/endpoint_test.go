@@ -70,7 +70,8 @@ type request struct {
 	request *http.Request
 }
 
-// parseRequests parses the requests of a node while they are passed on.
+// parseRequests parses the requests of a node while they are passed on. Only a POST is a call: a leader
+// also reads pages such as /slaves.
 func parseRequests(node *bufio.Reader, requests chan<- *request) {
 	for {
 		r, err := http.ReadRequest(node)
@@ -78,7 +79,7 @@ func parseRequests(node *bufio.Reader, requests chan<- *request) {
 			return
 		}
 		var call scheduler.Call
-		if wire.ReadCall(r, &call) != nil {
+		if r.Method == http.MethodPost && wire.ReadCall(r, &call) != nil {
 			return
 		}
 		if _, err := io.Copy(io.Discard, r.Body); err != nil {
@@ -102,7 +103,7 @@ func (p *masterProxy) parseResponses(master *bufio.Reader, requests <-chan *requ
 		if err != nil {
 			return
 		}
-		if resp.StatusCode < 300 {
+		if q.request.Method == http.MethodPost && resp.StatusCode < 300 {
 			q.answered = time.Now()
 			p.mu.Lock()
 			p.deeds = append(p.deeds, q.acceptedCall)

@@ -149,7 +149,7 @@ func TestUpgradedTaskClaimsItsVolume(t *testing.T) {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
-	old := programs.Releases[2].Dir(t)
+	old := programs.Version(3).Dir(t)
 	install(filepath.Join(old, "dewar-executor"))
 	f := startWriterWith(t, old, "--shim", filepath.Join(old, "dewar-shim"), "--executor", executor)
 	f.waitFor("the task to be ready", func() bool { ready := f.running(f.job)[0].Ready; return ready != nil && *ready })

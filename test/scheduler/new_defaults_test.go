@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -25,8 +26,8 @@ const jobsWithNewDefaults = `jobs:
       check: {interval: 10s, timeout: 10s, initial_interval: 0s, http: {port: %[2]d, path: "/to/{{page}}"}}}]}}
 `
 
-// The same file is deployed at every step of an upgrade from the last release. Its jobs get the new
-// defaults only when they are deployed after the last one.
+// Jobs that 0.15 has stored get the new defaults only when their file is deployed after the upgrade. The
+// dewar of the last release sees the same differences as the tree's.
 func TestNewDefaultsThroughUpgrade(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
@@ -44,39 +45,31 @@ func TestNewDefaultsThroughUpgrade(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 
-	released := programs.LastRelease().Dir(t)
+	released := programs.Version(15).Dir(t)
 	f := newCluster(t, 1, false)
 	f.node = f.newNode()
 	upgraded := f.options
-	withOldExecutors := append(upgraded[:len(upgraded):len(upgraded)], "--shim", released+"/dewar-shim", "--executor", released+"/dewar-executor")
 	f.bin = released
-	f.options = withOldExecutors
+	f.options = append(slices.Clip(upgraded), "--shim", released+"/dewar-shim", "--executor", released+"/dewar-executor")
 	f.startNode(f.node)
-	restart := func(options ...string) {
-		f.node.stop()
-		f.bin = tree
-		f.options = options
-		f.start()
-	}
 	path := filepath.Join(t.TempDir(), "jobs.yaml")
 	f.must(os.WriteFile(path, fmt.Appendf(nil, jobsWithNewDefaults, f.ownRole(), server.Listener.Addr().(*net.TCPAddr).Port), 0o600))
 	web, report := f.ownRole()+"/test/web", f.ownRole()+"/test/report"
 	user := f.newCLIUser()
+	firstUser := user
+	firstUser.program = released + "/dewar"
 	oldUser := user
-	oldUser.program = released + "/dewar"
+	oldUser.program = programs.LastRelease().Program(t, "dewar")
 
-	user.dewar(0, "job", "run", "--bind", "page=broken", path)
-	restart(append(withOldExecutors, releasedLogFormatFlag())...)
-	for _, u := range []cliUser{user, oldUser} {
-		u.dewar(0, "job", "diff", "--bind", "page=broken", path)
-	}
-	user.dewar(0, "job", "run", "--rerun", "--bind", "page=good", path)
-
-	restart(upgraded...)
+	firstUser.dewar(0, "job", "run", "--bind", "page=good", path)
+	f.node.stop()
+	f.bin = tree
+	f.options = upgraded
+	f.start()
 	user.dewar(0, "job", "restart", "--wait", web)
 	user.dewar(0, "job", "wait", "--ready", web)
 	if followed.Load() {
-		t.Fatal("a job that was deployed with log format 11 has followed a redirect")
+		t.Fatal("a job that 0.15 has stored has followed a redirect")
 	}
 	const newDefault = `task.behaviors: nothing → ["follow_redirects"`
 	for _, u := range []cliUser{user, oldUser} {

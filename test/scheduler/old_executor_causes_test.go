@@ -11,27 +11,30 @@ import (
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 
-// An executor of the last release reports its causes only as sentences.
-func TestCausesOfExecutorOfLastRelease(t *testing.T) {
+// An executor of 0.15 reports its causes only as sentences.
+func TestCausesOfExecutorOf015(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
-	released := programs.LastRelease().Dir(t)
+	released := programs.Version(15).Dir(t)
 	f := newCluster(t, 1, false)
 	f.node = f.newNode()
-	f.options = append(f.options, "--shim", released+"/dewar-shim", "--executor", released+"/dewar-executor", releasedLogFormatFlag())
+	f.options = append(f.options, "--shim", released+"/dewar-shim", "--executor", released+"/dewar-executor")
+	f.bin = released
 	f.startNode(f.node)
 	c := f.newCLIUser()
+	oldUser := c
+	oldUser.program = released + "/dewar"
 	const task = `resources: {cpu: 0.1, ram: 64MB, disk: 64MB}, processes: [
   {name: web, restart: always, cmdline: exec sleep 1000,
    check: {name: up, interval: 200ms, initial_interval: 0s, timeout: 30s, shell: "test ! -e sick"}},
   {name: deaf, stop_timeout: 200ms, cmdline: "trap '' TERM; touch deaf; exec sleep 1000"}]`
 	key := f.ownRole() + "/test/web"
-	c.dewar(0, "job", "create", "--wait", f.writeServiceFile("web", "instances: 1", task))
+	oldUser.dewar(0, "job", "create", "--wait", f.writeServiceFile("web", "instances: 1", task))
 
-	// The old executor can read only a job that was created with the old format. The causes are stored in the new one.
+	// Only the old scheduler can launch a task that the old executor reads. The tree's stores the causes.
 	f.node.stop()
-	f.options = f.options[:len(f.options)-1]
+	f.bin = tree
 	f.start()
 	f.waitForLeader()
 	var trapped []string

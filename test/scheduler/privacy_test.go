@@ -6,15 +6,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/local/minimesos"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/support/mesostest"
 	"github.com/dewarhq/dewar/test/support/needs"
+	"github.com/dewarhq/dewar/test/support/programs"
 )
 
 // openingJob is a service that makes its data as open as modes can. Its arguments are its name, its role,
@@ -42,14 +41,16 @@ const (
 // privacyFixture is an agent whose work directory every account can enter.
 type privacyFixture struct{ *fixture }
 
-func newPrivacyFixture(t *testing.T, c minimesos.Config, options ...string) privacyFixture {
+// newPrivacyFixture starts the scheduler in bin, with the tree's executor.
+func newPrivacyFixture(t *testing.T, c minimesos.Config, bin string) privacyFixture {
 	c.Dir = t.TempDir()
 	if err := os.Chmod(filepath.Dir(c.Dir), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	f := newClusterOf(t, c, false)
 	f.node = f.newNode()
-	f.options = append(append(f.options, "--role", "dewar"), options...)
+	f.bin = bin
+	f.options = append(f.options, "--role", "dewar", "--shim", programs.Path(t, "dewar-shim"), "--executor", programs.Path(t, "dewar-executor"))
 	f.startNode(f.node)
 	return privacyFixture{f}
 }
@@ -87,7 +88,7 @@ func TestJobDataIsClosed(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
 	t.Parallel()
-	newPrivacyFixture(t, minimesos.Config{}).checkClosed()
+	newPrivacyFixture(t, minimesos.Config{}, tree).checkClosed()
 }
 
 // Here the agent mounts the volumes instead of linking them.
@@ -99,18 +100,18 @@ func TestJobDataIsClosedWithIsolators(t *testing.T) {
 	var c minimesos.Config
 	c.Agent.Cgroup = mesostest.NewAgentCgroup(t, mesostest.OwnCgroup(t))
 	c.Agent.Isolators = true
-	newPrivacyFixture(t, c).checkClosed()
+	newPrivacyFixture(t, c, tree).checkClosed()
 }
 
-// A job that was stored in the last release's format stays open, and so does the parent of its volume.
+// A job that 0.15 has stored stays open, and so does the parent of its volume.
 func TestStoredJobStaysOpen(t *testing.T) {
 	needs.Root(t)
 	needs.Time(t)
 	t.Parallel()
-	f := newPrivacyFixture(t, minimesos.Config{}, "--max-log-format", strconv.Itoa(fsm.LastReleaseFormat))
+	f := newPrivacyFixture(t, minimesos.Config{}, programs.Version(15).Dir(t))
 	oldConfig, oldRows := f.deploy("old", "root", "daemon")
 	f.node.stop()
-	f.options = f.options[:len(f.options)-2]
+	f.bin = tree
 	f.node.start()
 	f.waitFor("the new format", func() bool {
 		var diff v1.Diff

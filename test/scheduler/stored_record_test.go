@@ -45,11 +45,12 @@ func TestRecordStoredData(t *testing.T) {
 
 // The first log format whose releases have each feature.
 const (
-	updatesSince      = 2
-	limitedTokenSince = 3
-	volumesSince      = 3
-	atomicSince       = 8
-	holdsSince        = 9
+	updatesSince        = 2
+	limitedTokenSince   = 3
+	volumesSince        = 3
+	atomicSince         = 8
+	holdsSince          = 9
+	queueByDefaultSince = 12
 )
 
 // recording is a cluster of a release.

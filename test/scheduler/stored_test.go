@@ -61,18 +61,18 @@ func TestStoredData(t *testing.T) {
 			}
 			defer archive.Close()
 			archive.RegisterDecompressor(zstd.ZipMethodWinZip, zstd.ZipDecompressor())
-			t.Run("log", func(t *testing.T) { checkStoredDir(t, archive, storedLog) })
+			t.Run("log", func(t *testing.T) { checkStoredDir(t, release, archive, storedLog) })
 			t.Run("snapshot", func(t *testing.T) {
 				needs.Time(t)
-				checkStoredDir(t, archive, storedSnapshot)
+				checkStoredDir(t, release, archive, storedSnapshot)
 			})
-			t.Run("backup", func(t *testing.T) { checkStoredBackup(t, archive) })
+			t.Run("backup", func(t *testing.T) { checkStoredBackup(t, release, archive) })
 		})
 	}
 }
 
 // checkStoredDir checks that a directory has the state that the release had, record by record.
-func checkStoredDir(t *testing.T, archive fs.FS, name string) {
+func checkStoredDir(t *testing.T, release programs.Release, archive fs.FS, name string) {
 	dir := t.TempDir()
 	stored, err := fs.Sub(archive, name)
 	if err != nil {
@@ -93,10 +93,10 @@ func checkStoredDir(t *testing.T, archive fs.FS, name string) {
 	if err := s.UpgradeFormat(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	checkUpgraded(t, archive, s, want)
+	checkUpgraded(t, release, archive, s, want)
 }
 
-func checkStoredBackup(t *testing.T, archive fs.FS) {
+func checkStoredBackup(t *testing.T, release programs.Release, archive fs.FS) {
 	backup := readStored(t, archive, storedLog+backupSuffix)
 	s := openStore(t, t.TempDir())
 	if err := s.UpgradeFormat(t.Context()); err != nil {
@@ -105,12 +105,12 @@ func checkStoredBackup(t *testing.T, archive fs.FS) {
 	if err := s.Restore(t.Context(), bytes.NewReader(backup)); err != nil {
 		t.Fatal(err)
 	}
-	checkUpgraded(t, archive, s, backup)
+	checkUpgraded(t, release, archive, s, backup)
 }
 
 // checkUpgraded checks that a store in the newest format has all that a release's backup has, and that the
 // API shows it to the holders of the release's tokens.
-func checkUpgraded(t *testing.T, archive fs.FS, s *store.Store, backup []byte) {
+func checkUpgraded(t *testing.T, release programs.Release, archive fs.FS, s *store.Store, backup []byte) {
 	var upgraded bytes.Buffer
 	if err := s.Backup(&upgraded); err != nil || s.Format() != fsm.Format {
 		t.Fatalf("got a log of format %d, and the error %v", s.Format(), err)
@@ -135,7 +135,7 @@ func checkUpgraded(t *testing.T, archive fs.FS, s *store.Store, backup []byte) {
 	c.Token = tokens[0].Token
 	var keys []fsm.Key
 	s.View(func(state *fsm.State) { keys = slices.Collect(maps.Keys(state.Jobs)) })
-	checkCollisionPolicies(t, s)
+	checkCollisionPolicies(t, release, s)
 	for _, key := range keys {
 		if _, err := c.JobStatus(t.Context(), string(key)); err != nil {
 			t.Errorf("status of %s: %v", key, err)
@@ -148,11 +148,15 @@ func checkUpgraded(t *testing.T, archive fs.FS, s *store.Store, backup []byte) {
 
 // checkCollisionPolicies checks that the stored cron jobs, whose files name no policy, keep the default of
 // their release.
-func checkCollisionPolicies(t *testing.T, s *store.Store) {
+func checkCollisionPolicies(t *testing.T, release programs.Release, s *store.Store) {
+	want := task.CollisionKill
+	if release.LogFormat >= queueByDefaultSince {
+		want = task.CollisionQueue
+	}
 	s.View(func(state *fsm.State) {
 		for key, job := range state.Jobs {
-			if policy := job.CurrentJob().CronCollision; job.Cron != nil && policy != task.CollisionKill {
-				t.Errorf("%s has the cron_collision_policy %q, want kill", key, policy)
+			if policy := job.CurrentJob().CronCollision; job.Cron != nil && policy != want {
+				t.Errorf("%s has the cron_collision_policy %q, want %q", key, policy, want)
 			}
 		}
 	})

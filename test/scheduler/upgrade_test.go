@@ -26,8 +26,8 @@ import (
 // tree is the node.bin of the present programs.
 const tree = ""
 
-// release014 is the newest release whose schedulers must all be stopped for an upgrade.
-var release014 = programs.Releases[13]
+// skippedRelease is the newest release whose schedulers must all be stopped for an upgrade.
+var skippedRelease = programs.Version(15)
 
 // upgradeCluster has three nodes and three services. Two of those are in an update that waits for a host.
 type upgradeCluster struct {
@@ -91,7 +91,7 @@ func TestRollingUpgrade(t *testing.T) {
 			n.requireToken()
 			n.options = append(n.options, "--tokens", tokens)
 		})
-		c.upgradeAndReturn(http.StatusUnauthorized)
+		c.upgradeAndReturn()
 		for _, n := range c.nodes {
 			if adminTokenIn(n.dir()) != "" {
 				t.Errorf("the node at %s has created an admin token", n.url)
@@ -100,7 +100,7 @@ func TestRollingUpgrade(t *testing.T) {
 	})
 	t.Run("without tokens", func(t *testing.T) {
 		t.Parallel()
-		startUpgradeCluster(t, programs.LastRelease(), (*fixture).reachAsRoot).upgradeAndReturn(http.StatusOK)
+		startUpgradeCluster(t, programs.LastRelease(), (*fixture).reachAsRoot).upgradeAndReturn()
 	})
 }
 
@@ -124,15 +124,11 @@ func (f *fixture) reachAsRoot(n *node) {
 	n.options = append(n.options, "--url", n.url)
 }
 
-// upgradeAndReturn takes the steps of TestRollingUpgrade. releasedStatus is how the last release responds
-// to a request without a token.
-func (c *upgradeCluster) upgradeAndReturn(releasedStatus int) {
+// upgradeAndReturn takes the steps of TestRollingUpgrade.
+func (c *upgradeCluster) upgradeAndReturn() {
 	restartAs := func(n *node, bin string) {
 		c.restartAs(n, bin)
-		want := releasedStatus
-		if bin == tree {
-			want = http.StatusUnauthorized
-		}
+		const want = http.StatusUnauthorized
 		address := n.options[slices.Index(n.options, "--listen")+1]
 		if status, _ := c.sendWithToken(http.MethodGet, "http://"+address+"/v1/cluster/backup", "", ""); status != want {
 			c.Errorf("a backup without a token from the program in %q has status %d, want %d", bin, status, want)
@@ -176,7 +172,7 @@ func TestUpgradeWithAllNodesStopped(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
-	c := startUpgradeCluster(t, release014, nil)
+	c := startUpgradeCluster(t, skippedRelease, nil)
 	for _, n := range c.nodes {
 		n.stop()
 	}
@@ -189,7 +185,7 @@ func TestUpgradeWithAllNodesStopped(t *testing.T) {
 
 	forgotten := c.nodes[2]
 	forgotten.start()
-	c.expectExit(forgotten, "this version supports only formats up to 10; use a newer release")
+	c.expectExit(forgotten, "this version supports only formats up to 11; use a newer release")
 	c.checkWorks()
 	forgotten.bin = tree
 	forgotten.start()
@@ -205,17 +201,17 @@ func TestRollingUpgradeFromEarlierRelease(t *testing.T) {
 	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()
-	c := startUpgradeCluster(t, release014, nil)
+	c := startUpgradeCluster(t, skippedRelease, nil)
 	first, last := c.nodes[0], c.nodes[2]
 	c.stop(first)
 	first.bin = tree
-	first.start(fmt.Sprint("DEWAR_MAX_LOG_FORMAT=", release014.LogFormat))
-	c.expectExit(first, "invalid --max-log-format 10: this release cannot write formats before")
+	first.start(fmt.Sprint("DEWAR_MAX_LOG_FORMAT=", skippedRelease.LogFormat))
+	c.expectExit(first, "invalid --max-log-format 11: this release cannot write formats before")
 	first.start()
 	c.waitForAllNodes()
 
 	// The old nodes are restarted until the new one has won an election.
-	refusal := regexp.MustCompile(`cannot lead with log format 10: .* n[23]\S* supports only format 10 \(upgrade it`)
+	refusal := regexp.MustCompile(`cannot lead with log format 11: .* n[23]\S* supports only format 11 \(upgrade it`)
 	c.waitFor("an error that names an old node", func() bool {
 		if leader := c.leader(first); leader != nil {
 			c.restartAs(leader, c.released)
@@ -225,7 +221,7 @@ func TestRollingUpgradeFromEarlierRelease(t *testing.T) {
 	c.restartAs(c.nodes[1], tree)
 	c.waitFor("the old node to lead", func() bool { return c.leader(nil) == last })
 	c.checkWorks()
-	c.expectLogFormat(release014.LogFormat)
+	c.expectLogFormat(skippedRelease.LogFormat)
 
 	c.restartAs(last, tree)
 	c.expectLogFormat(fsm.Format)

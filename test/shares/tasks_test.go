@@ -104,7 +104,7 @@ func TestUpgradeSetsShares(t *testing.T) {
 		}
 		f.program = filepath.Join(dir, "dewar")
 	}
-	install(programs.Releases[3].Dir(t)) // ae190f74, which sets no weights between tasks
+	install(programs.Version(4).Dir(t)) // it sets no weights between tasks
 	f.env = []string{"DEWAR_LIBEXEC=" + libexec}
 	f.run("small", smallTask)
 	f.run("large", `{resources: {cpu: 2}, processes: [{LOOP(large)}, {LOOP(low), nice: 5}]}`)

@@ -60,7 +60,7 @@ func TestRecord(t *testing.T) {
 }
 
 func record(t *testing.T, v version) {
-	h := boot(t, programs.Releases[v-1].AllPrograms(t))
+	h := boot(t, programs.Version(int(v)).AllPrograms(t))
 	h.write(settings, v.settingsFile())
 	h.recordFinished()
 	if v >= withShutdown {

@@ -21,7 +21,7 @@ import (
 	"github.com/dewarhq/dewar/view/taskview"
 )
 
-// changedDefault is a task that behaves differently if the tree launches it instead of the last release.
+// changedDefault is a task that behaves differently if the tree launches it instead of an earlier release.
 type changedDefault struct {
 	// file must define a task named app, which keeps running.
 	file string
@@ -31,12 +31,12 @@ type changedDefault struct {
 	isNew func() bool
 }
 
-// A task of the last release keeps its defaults through everything but a deployment. To test a new
-// default, add a function that sets it up.
+// A task keeps its defaults through everything but a deployment. To test a new default, add a function that
+// sets it up, and pass it to testDefaults with the last release that lacks the default.
 func TestTaskKeepsItsDefaults(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
-	testDefaults(t, programs.LastRelease().AllPrograms(t), map[string]func(*fixture) changedDefault{
+	testDefaults(t, programs.Version(15).AllPrograms(t), map[string]func(*fixture) changedDefault{
 		"redirect": redirectDefault,
 		"final":    finalDefault,
 		"rejected": rejectedFile,
@@ -48,7 +48,7 @@ func TestImageTaskKeepsItsDefaults(t *testing.T) {
 	needs.Root(t)
 	programs.Container(t)
 	t.Parallel()
-	testDefaults(t, programs.LastRelease().AllPrograms(t), map[string]func(*fixture) changedDefault{
+	testDefaults(t, programs.Version(15).AllPrograms(t), map[string]func(*fixture) changedDefault{
 		"stop_to":   stopToDefault,
 		"leftovers": leftoverDefault,
 		"rejected":  rejectedImage,

@@ -95,7 +95,7 @@ func TestFollowTrimmedLog(t *testing.T) {
 	needs.Time(t)
 	t.Parallel()
 	t.Run("current", func(t *testing.T) { followTrimmedLog(t, programs.Path(t, "dewar-shim")) })
-	t.Run("0.6", func(t *testing.T) { followTrimmedLog(t, programs.Releases[5].Dir(t)+"/dewar-shim") })
+	t.Run("0.6", func(t *testing.T) { followTrimmedLog(t, programs.Version(6).Dir(t)+"/dewar-shim") })
 }
 
 func followTrimmedLog(t *testing.T, shim string) {

@@ -21,7 +21,7 @@ const Format = 12
 // LastReleaseFormat is the newest format of the last release. A leader writes Format, or this one while
 // some node is still of that release or has a max-log-format. Its rules may assume this format: it
 // upgrades an older log before it decides anything, so earlier formats are only replayed.
-const LastReleaseFormat = 11
+const LastReleaseFormat = 12
 
 // The first format in which each rule of Apply applies. Code compares State.Format with one of these
 // names, so a search for a name finds both the old and the new rule.

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -47,7 +46,7 @@ func TestReplayMatchesRelease(t *testing.T) {
 }
 
 // recorder is the test that writes the digests in the released source.
-const recorder = `package core
+const recorder = `package fsm
 
 import ("os"; "strings"; "testing")
 
@@ -64,16 +63,14 @@ func TestRecord(t *testing.T) {
 }
 `
 
-// recordReplay applies the logs with the state machine of a release, and writes their digests. In 0.15, that
-// is package core.
+// recordReplay applies the logs with the state machine of a release, and writes their digests.
 func recordReplay(t *testing.T, release programs.Release, logs []replayLog) {
 	digester, err := os.ReadFile("replay_digest_test.go")
 	must(err)
-	digester = bytes.Replace(digester, []byte("package fsm"), []byte("package core"), 1)
 	encoded, err := json.Marshal(logs)
 	must(err)
 	digests, err := filepath.Abs(replayDigests)
 	must(err)
 	files := map[string][]byte{"replay_digest_test.go": digester, "record_test.go": []byte(recorder), "logs.json": encoded}
-	release.RunRecorder(t, "scheduler/core", files, "DIGESTS="+digests)
+	release.RunRecorder(t, "internal/scheduler/fsm", files, "DIGESTS="+digests)
 }

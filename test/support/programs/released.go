@@ -34,10 +34,14 @@ var Releases = []Release{
 	{Commit: "09304f3474dcd8ae041a7f92c5cae7fcbeb4c9cb", LogFormat: 9},
 	{Commit: "320d7daf22a6be87dad7c2bde822cd1305989953", LogFormat: 10},
 	{Commit: "4a1cf9788b11f37e8fecfc5456555484e538f626", LogFormat: 11},
+	{Commit: "a6a3793ceb57187137ce87d94889572d8d624823", LogFormat: 12},
 }
 
 // LastRelease returns the newest release.
 func LastRelease() Release { return Releases[len(Releases)-1] }
+
+// Version returns release 0.minor.
+func Version(minor int) Release { return Releases[minor-1] }
 
 // String returns the abbreviated commit.
 func (r Release) String() string { return r.Commit[:7] }
