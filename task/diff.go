@@ -27,7 +27,7 @@ func CompareJobs(a, b Job) []Difference { return unredacted.CompareJobs(a, b) }
 var unredacted *Redaction
 
 // MarkNewDefaults returns the lines of a diff, with a note on those that are also in defaults: the diff
-// from a file's task or job with the last release's defaults to the one with the new defaults.
+// from a file's task or job with the old defaults to the one with the new defaults.
 func MarkNewDefaults(lines, defaults []string) []string {
 	marked := slices.Clone(lines)
 	for i, line := range lines {

@@ -36,8 +36,8 @@ type Job struct {
 	Task            Task              `json:"task"`
 
 	// Omitted is set by package file, and is not stored. It has the paths of the fields whose default has
-	// changed since the last release, and whether the file omits each. Those that it omits have the
-	// old default here, which a scheduler replaces if its log format allows that.
+	// changed in 0.16 or later, and whether the file omits each. Those that it omits have the
+	// old default here, which a scheduler replaces.
 	Omitted map[string]bool `json:"-" secret:"no"`
 
 	// EnvFileNames is set by package file, and is not encoded. It has the names of the variables that

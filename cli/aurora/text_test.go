@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
@@ -51,7 +51,7 @@ its schedule is paused: dewar cron resume j
 	}
 }
 
-// A scheduler of 0.15 sends only the sentences.
+// Without the values for a fixed text, the scheduler's sentences are shown.
 func TestStatusWithOnlySentences(t *testing.T) {
 	status := &v1.JobStatus{
 		Rolling: "update to revision 2: ROLLING_FORWARD, 0 of 1 instance updated",

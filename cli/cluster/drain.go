@@ -78,16 +78,15 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 	if len(opts.request.Hosts) == 0 {
 		drains, err = c.ListDrains(ctx)
 	} else {
-		verified := false
 		if opts.wait {
-			if verified, err = requireKnownHosts(ctx, c, opts.request.Hosts); err != nil {
+			if err := requireKnownHosts(ctx, c, opts.request.Hosts); err != nil {
 				return err
 			}
 		}
 		warned = warnPinnedInstances(ctx, c, opts)
 		drains, err = c.DrainHosts(ctx, opts.request)
 		hasUnknown := warnUnknownHosts(opts.IO, drains)
-		if hasUnknown && verified { // a drain in advance has taken the short name of a host
+		if hasUnknown && opts.wait { // a drain in advance has taken the short name of a host
 			return cmdutil.UsageError(errors.New("cannot wait for the drain of an unknown host; remove that drain, and try again"))
 		}
 	}

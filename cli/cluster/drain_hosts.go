@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -19,36 +18,31 @@ import (
 const discoveryAttempts = 10
 
 // requireKnownHosts returns a usage error if one of names is not the name of an agent. The scheduler may not know
-// an agent without tasks, so it is first made to look for others at the master. A leader of the last release
-// cannot do that, and may not know an idle host for minutes. The names then remain unverified.
-func requireKnownHosts(ctx context.Context, c *client.Client, names []string) (verified bool, _ error) {
+// an agent without tasks, so it is first made to look for others at the master.
+func requireKnownHosts(ctx context.Context, c *client.Client, names []string) error {
 	agents, err := c.ListAgents(ctx)
 	if err != nil {
-		return false, err
+		return err
 	}
 	unknown := unknownHosts(names, agents)
 	for attempt := 0; len(unknown) > 0 && attempt < discoveryAttempts; attempt++ {
-		discovered, err := c.DiscoverAgents(ctx)
-		if client.StatusCode(err) == http.StatusBadRequest {
-			return false, nil
-		}
+		agents, err = c.DiscoverAgents(ctx)
 		if err != nil {
-			return false, err
+			return err
 		}
-		agents = discovered
 		if unknown = unknownHosts(unknown, agents); len(unknown) > 0 {
 			time.Sleep(drainPollInterval)
 		}
 	}
 	if len(unknown) == 0 {
-		return true, nil
+		return nil
 	}
 	var hosts []string
 	for _, a := range agents {
 		hosts = append(hosts, a.Host)
 	}
 	problem := describeUnknownHost(unknown[0], task.NearestHost(unknown[0], hosts))
-	return false, cmdutil.UsageError(fmt.Errorf("%s\nnothing was drained; see \"dewar cluster agents\", or omit --wait to drain a host in advance", problem))
+	return cmdutil.UsageError(fmt.Errorf("%s\nnothing was drained; see \"dewar cluster agents\", or omit --wait to drain a host in advance", problem))
 }
 
 // unknownHosts returns the names that are not the ID of an agent, its host name or leading labels of that.

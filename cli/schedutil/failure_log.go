@@ -58,8 +58,8 @@ func QuoteFailedUpdate(ctx context.Context, c *client.Client, job string, instan
 	return formatLog("the task that failed the update had logged:", lines, "") + f.logsAdvice() + "\n"
 }
 
-// readQuotation returns the lines that the task's host quotes, or else the lines in StoredStderr. If the
-// observer or the scheduler is too old to quote a log, it can still serve one.
+// readQuotation returns the lines that the task's host quotes, or else the lines in StoredStderr. A host that
+// has failed to quote a log may still serve it.
 func (f FailedTask) readQuotation(ctx context.Context, c *client.Client) (lines []v1.QuotedLine, mayHaveLog bool) {
 	ctx, cancel := context.WithTimeout(ctx, ExplainTimeout)
 	defer cancel()

@@ -23,7 +23,7 @@ func TestFormatLog(t *testing.T) {
 	}
 }
 
-// An observer or a scheduler of 0.15 has no quotations. Its logs have secrets, so they are not read instead.
+// If a host cannot quote a log, the log is not read instead, because it has secrets.
 func TestQuoteLogWithoutQuotation(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/jobs/www/prod/web/quotation" {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -34,11 +33,7 @@ func (o *ChangeOptions) reportStops(ctx context.Context, c *client.Client, targe
 // warnAboutForcedStops names the processes of stopped tasks that have run out of time.
 func (o *ChangeOptions) warnAboutForcedStops(tasks []v1.Task) {
 	for _, t := range tasks {
-		stops := t.ForcedStops
-		if stops == nil { // from a scheduler of 0.15
-			stops = health.ConvertForcedStops(t.Message)
-		}
-		for _, stop := range stops {
+		for _, stop := range t.ForcedStops {
 			o.IO.Logf("warning: instance %s/%d: %s; set stop_signal to the signal on which it exits, or raise stop_timeout", t.Job, t.Instance, text.Printable(stop))
 		}
 	}

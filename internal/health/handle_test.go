@@ -21,9 +21,6 @@ func TestFieldBehindHandleRequiresItsFormat(t *testing.T) {
 	if field, format := since.NewestField(s); field != "stopped_by" || format != 12 {
 		t.Errorf("NewestField() = %s, %d; want stopped_by, 12", field, format)
 	}
-	if field, format := since.NewestField(s.ForLastRelease()); format != 1 {
-		t.Errorf("the summary for the last release has %s, which requires format %d", field, format)
-	}
 }
 
 func TestSummaryWithRestartRequest(t *testing.T) {

@@ -39,7 +39,8 @@ func (u Undo) Describe() string {
 	return u.Verdict + ", so the deployment was undone: " + u.Finding()
 }
 
-// Reason returns the reason of the kill request. Unlike Describe, it is in the words that the last release reads.
+// Reason returns the reason of the kill request. Unlike Describe, it is in the words that ConvertKillReason
+// reads, because a supervisor before 0.16 stores only the reason.
 func (u Undo) Reason() string {
 	verdict := u.Verdict
 	if !u.HadPrevious {

@@ -105,17 +105,6 @@ func (s Summary) Fails(process, check string) bool {
 	return s.Problem.Value() == Problem{Kind: CheckUnhealthy, Process: process, Check: check}
 }
 
-// ForLastRelease returns s without the fields that the log format of the last release lacks.
-func (s Summary) ForLastRelease() Summary {
-	failure := s.LastFailure.Value()
-	failure.StoppedBy = ""
-	failure.StopReason = ""
-	s.LastFailure = failure.Handle()
-	s.Problem = Handle[Problem]{}
-	s.FailingCheck = ""
-	return s
-}
-
 // Encode returns s as the value of Label. Long text fields are truncated.
 func (s Summary) Encode() string {
 	data, err := json.Marshal(s.bounded())

@@ -103,7 +103,7 @@ func callOperation(ctx context.Context, method reflect.Value, c Caller) error {
 
 // The transports check roles too, so only this test notices an operation that does not.
 func TestEveryOperationIsAuthorized(t *testing.T) {
-	public := []string{"Authenticate", "CheckInstanceCount", "ClusterName", "InvalidTokenLines", "JobToStore", "NewConfig", "Node", "RequiresTokens", "RunStream", "TokenRemedy"}
+	public := []string{"Authenticate", "CheckInstanceCount", "ClusterName", "InvalidTokenLines", "Node", "RequiresTokens", "RunStream", "TokenRemedy"}
 	s := newTestService(t)
 	addVolume(t, s)
 	for method := range reflect.TypeOf(s).Methods() {

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 
@@ -29,7 +29,6 @@ func (s *Service) Restore(ctx context.Context, p Principal, backup io.Reader) (v
 		return v1.Cluster{}, errorf(Conflict, "", "another backup is being restored; wait for it to finish, and retry if necessary")
 	}
 	defer s.restoreMu.Unlock()
-	s.logFormat() // upgrades the log of a new cluster, because only the newest format records the time of a restore
 	if err := s.store.Restore(ctx, backup); err != nil {
 		return v1.Cluster{}, restoreError(err)
 	}

@@ -254,7 +254,7 @@ func (s *Service) Diff(p Principal, key fsm.Key, jobFile []byte) (_ v1.Diff, hid
 		out.Scripts = changes.Scripts
 		running, othersMatch := s.diffRunning(p, key, desired)
 		out.Lines = append(out.Lines, running...)
-		out.KeepsTasks = othersMatch && fsm.SameTasks(&fsm.Config{Job: current}, s.NewConfig(*desired))
+		out.KeepsTasks = othersMatch && fsm.SameTasks(&fsm.Config{Job: current}, fsm.NewConfig(*desired))
 		if u := existing.Update; u != nil {
 			target := existing.Configs[u.Revision].Job
 			HideSecrets(p, &target)

@@ -10,12 +10,12 @@ import (
 	"github.com/dewarhq/dewar/taskdir"
 )
 
-// fakeQuoter stands in for the observers. That of host1 is 0.15.
+// fakeQuoter stands in for the observers. That of host1 fails.
 type fakeQuoter struct{}
 
 func (fakeQuoter) QuoteTask(_ context.Context, host string, _ taskdir.Container, process string) (v1.Quotation, error) {
 	if host == "host1" {
-		return v1.Quotation{}, errors.New("404 page not found")
+		return v1.Quotation{}, errors.New("connection refused")
 	}
 	return v1.Quotation{Lines: []v1.QuotedLine{{Process: process, Text: "no db7"}}}, nil
 }
@@ -30,7 +30,7 @@ func TestTaskQuotation(t *testing.T) {
 		isFound  bool
 	}{
 		"own job":             {key: webKey, isFound: true},
-		"older observer":      {key: webKey, instance: 1},
+		"failing observer":    {key: webKey, instance: 1},
 		"task of another job": {key: "api/prod/web"},
 	} {
 		var id string

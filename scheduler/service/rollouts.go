@@ -121,7 +121,7 @@ func (s *Service) diffRunning(p Principal, key fsm.Key, desired *task.Job) (line
 		running := j.Configs[use.Revision].Job
 		HideSecrets(p, &running)
 		relation := "matches"
-		if !fsm.SameTasks(&fsm.Config{Job: running}, s.NewConfig(*desired)) {
+		if !fsm.SameTasks(&fsm.Config{Job: running}, fsm.NewConfig(*desired)) {
 			relation = "differs from"
 			allMatch = false
 		}

@@ -163,7 +163,7 @@ func (s *Service) convertTask(t *fsm.Task, config *fsm.Config, framework string,
 		out.Events = append(out.Events, v1.TaskEvent{At: e.At, Status: string(e.Status), Message: wording.Reword(e.Message), Reason: e.Reason})
 	}
 	if t.Status == fsm.TaskKilled {
-		out.ForcedStops = append([]string{}, t.ListForcedStops()...) // clients tell an empty list from a missing one
+		out.ForcedStops = append([]string{}, t.ListForcedStops()...) // the dewar of 0.16 searches the message if the list is missing
 	}
 	if config != nil {
 		out.User = cmp.Or(config.Job.Task.User, config.Job.Role)

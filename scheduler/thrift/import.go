@@ -42,10 +42,7 @@ func (c *call) importJob(j wire.JobConfiguration) (*fsm.Config, error) {
 	if problems := e.Job.ValidateForScheduler(); len(problems) > 0 {
 		return nil, errors.New(problems[0].Sentence)
 	}
-	job, err := c.svc.JobToStore(&e)
-	if err != nil {
-		return nil, err
-	}
+	job := e.WithNewDefaults().Job
 	job.Update = e.Job.Update // a client cannot send update_config, so its absence does not request a new default
 	for _, w := range found.Warnings {
 		c.addDetail("%s", w.Sentence)
@@ -59,7 +56,7 @@ func (c *call) importJob(j wire.JobConfiguration) (*fsm.Config, error) {
 	if stored := c.viewJob(j.Key); stored.Job != nil {
 		c.keepSettings(job, &stored.Configs[stored.Revision].Job)
 	}
-	config := c.svc.NewConfig(*job)
+	config := fsm.NewConfig(*job)
 	config.Ports = slices.Compact(e.Ports)
 	config.Origin, err = newOrigin(j.TaskConfig)
 	return config, err

@@ -236,23 +236,6 @@ func TestBannerSaysWhyProcessIsStopped(t *testing.T) {
 	f.do("read", shopPage, nil).expectBanner("web is being stopped: max_runtime exceeded").expectCount("max_runtime", 1)
 }
 
-// An observer of 0.15 sends only sentences.
-func TestTablesShowSentencesOfOldObserver(t *testing.T) {
-	const (
-		note   = "unhealthy, stopping with TERM: health check failed"
-		exit   = "not ready within 1m"
-		result = "fail in 1s: no route (3 consecutive failures)"
-	)
-	f := newShopFixture(t, service.Loop{})
-	f.start(shopKey, 0, "a1")
-	f.observe(taskview.Overview{
-		Processes: []taskview.ProcessOverview{{Name: "web", State: "RUNNING", Note: note, LastExit: "exit status 0", ExitReason: exit}},
-		Checks:    []taskview.CheckOverview{{Name: "web/up", Verdict: "unhealthy", Outcome: "fail", Result: result, Broken: true}},
-	})
-	f.reportShop(fsm.Reported{Status: fsm.TaskRunning, Health: &health.Summary{Reason: "web is being stopped", Cause: health.CauseOther}})
-	f.do("deploy", shopPage, nil).expectBanner("check web/up is failing", "web is being stopped").expect(200, note, exit, result)
-}
-
 func TestBannerNamesCheckBehindReadyTimeout(t *testing.T) {
 	f := newShopFixture(t, service.Loop{})
 	f.start(shopKey, 0, "a1")

@@ -8,7 +8,7 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// Entry is one task of a file. Where a default has changed since the last release, it has the old one;
+// Entry is one task of a file. Where a default has changed in 0.16 or later, it has the old one;
 // see WithNewDefaults.
 type Entry struct {
 	Job   *task.Job // nil if the task was written without one

@@ -7,18 +7,16 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// A new default is one that the last release does not have. Only the code that stores a task knows whether it
-// can have those: a scheduler cannot while its log has the last release's format. So a file is read with
-// the last release's defaults, and a launch or a scheduler then calls Entry.WithNewDefaults.
+// A new default is one that stored tasks and jobs may lack, because it was introduced in 0.16 or later. A file
+// is read with the old defaults, and a launch or a scheduler then calls Entry.WithNewDefaults. Comparisons
+// need both forms: a diff names the new defaults, but they alone never repeat a batch job, or make
+// "dewar run --task-id" find a task changed.
 //
 // A new default is either a behavior (defaultBehaviors), or the value of an omitted field (newValues).
 //
-// A client sends the last release's defaults too, with a list of the omitted fields. A scheduler whose
-// log has that release's format rejects only a job that sets a newer field. A diff names new defaults,
-// but they alone never repeat a batch job, or make "dewar run --task-id" find a task changed.
+// A client sends the old defaults too, with a list of the omitted fields, so the scheduler has both forms.
 
-// omittedField is the field of a request to a scheduler that holds task.Job.Omitted. The last release
-// ignores it, like any field that starts with "x-".
+// omittedField is the field of a request to a scheduler that holds task.Job.Omitted.
 const omittedField = "x-dewar-omitted"
 
 // defaultBehaviors returns the behaviors that make a difference for the entry's task. It lists no others,
@@ -73,7 +71,7 @@ type newValue struct {
 }
 
 // newValues returns the new values that the entry gets for those fields that its file omits. Each
-// requires that the field still has the last release's default, because a program may have changed it.
+// requires that the field still has the old default, because a program may have changed it.
 func (e *Entry) newValues() (values []newValue) {
 	var taskPath task.Path
 	if e.Job != nil {
@@ -125,8 +123,8 @@ func (f *File) recordOmitted(e *locatedEntry) {
 	}
 }
 
-// WithNewDefaults returns a copy of the entry as it is launched, or stored by a scheduler whose log has the
-// newest format: with all newValues, and with the behaviors that are the default for its task.
+// WithNewDefaults returns a copy of the entry as it is launched, or stored by a scheduler: with all
+// newValues, and with the behaviors that are the default for its task.
 func (e *Entry) WithNewDefaults() *Entry {
 	c := e.withValues(func(newValue) bool { return true })
 	behaviors := slices.Concat(c.Task.Behaviors, c.defaultBehaviors())
@@ -139,7 +137,7 @@ func (e *Entry) WithNewDefaults() *Entry {
 }
 
 // WithNewValues returns a copy of the entry in which the fields that the file omits have their current
-// defaults, instead of the last release's. It adds no behaviors, so it suits printing the file.
+// defaults, instead of the old ones. It adds no behaviors, so it suits printing the file.
 func (e *Entry) WithNewValues() *Entry {
 	return e.withValues(func(v newValue) bool { return !v.internal })
 }

@@ -77,7 +77,7 @@ func TestCauseOmitsPendingStatus(t *testing.T) {
 	const message = "PENDING: the agent has dropped the task"
 	for heading, want := range map[string]string{
 		"PENDING": "the agent has dropped the task",
-		"":        message, // from a scheduler of 0.15
+		"":        message,
 	} {
 		i := v1.WhyInstance{Status: v1.TaskPending, Causes: []string{message}, Details: []v1.Cause{{Message: message, Heading: heading}}}
 		if got := Cause(&i); got != want {

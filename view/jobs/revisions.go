@@ -6,8 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 )
 
@@ -44,7 +43,7 @@ func Revisions(list *v1.Revisions) string {
 // attempts may each have created one, so that applies to all revisions between an undo and its target.
 func IsUndone(list *v1.Revisions, revision int) bool {
 	for _, undo := range list.Revisions {
-		if !isUndo(undo) {
+		if undo.Undo == nil || !*undo.Undo {
 			continue
 		}
 		hasSucceeded := undo.Complete || undo.Result == v1.RevisionUnverified
@@ -53,13 +52,6 @@ func IsUndone(list *v1.Revisions, revision int) bool {
 		}
 	}
 	return false
-}
-
-func isUndo(r v1.Revision) bool {
-	if r.Undo == nil { // not a revert, or from a scheduler of 0.15
-		return r.RevertsTo != 0 && health.IsUndoReason(r.Reason)
-	}
-	return *r.Undo
 }
 
 // RevertChoices lists the complete revisions of a job in one line, or returns "" if it has none.

@@ -28,12 +28,11 @@ type ProcessOverview struct {
 	// ExitReason explains LastExit. It may quote the process's output.
 	ExitReason string `json:"exit_reason,omitempty"`
 
-	// These are absent before 0.16.
 	StoppedBy  health.StopRule `json:"stopped_by,omitempty"`  // the rule that has failed the run of LastExit
 	StoppingBy health.StopRule `json:"stopping_by,omitempty"` // the same for a live run that is being stopped
 	StopReason string          `json:"stop_reason,omitempty"` // why the live run is being stopped or killed
 
-	Runs []RunOverview `json:"runs,omitempty"` // absent before 0.14
+	Runs []RunOverview `json:"runs,omitempty"`
 }
 
 // CheckOverview describes one check.
@@ -47,7 +46,7 @@ type CheckOverview struct {
 	// Result describes the last probe in full. It may quote a request, a response or output.
 	Result string `json:"result,omitempty"`
 
-	// Brief is Result without Reason, which is why the last probe did not pass. Both are absent before 0.16.
+	// Brief is Result without Reason, which is why the last probe did not pass.
 	Brief  string `json:"brief,omitempty"`
 	Reason string `json:"reason,omitempty"`
 }

@@ -67,8 +67,7 @@ func ProcessNote(p machine.ProcessState, now machine.Instant) string {
 	return strings.Join(parts, "; ")
 }
 
-// liveNote describes a live run. Schedulers up to 0.15 parse the part about a stop or kill in
-// ProcessOverview.Note, so its wording must not change while those are supported.
+// liveNote describes a live run.
 func liveNote(p machine.ProcessState, r *machine.Run) string {
 	var parts []string
 	if r.Ready.Wall != 0 {

@@ -65,13 +65,9 @@ const (
 	FallbackFormat        = 11 // The old task of an update's overlap is replaced if it exits (overlap_fallback.go).
 	RenumberedTimerFormat = 11 // A task that is renumbered loses its earlier timer (isTimerOf).
 
-	FloorFormat     = 12 // An update does not end while its instances do not serve (update_floor.go).
-	KeepLogsFormat  = 12 // An update that changes only keep_logs replaces tasks (same_tasks.go).
-	UtcOffsetFormat = 12 // A cron job records the UTC offset of its last due time (Cron.DueAfter).
-	RestoreFormat   = 12 // A restore repeats no cron run, and marks the volumes (restore.go).
-
-	EnvFileNamesFormat = 12 // A revision can have Config.EnvFileNames.
-	PendingJobsFormat  = 12 // A deployment's change can have DeploymentChange.Pending.
+	FloorFormat        = 12 // An update does not end while its instances do not serve (update_floor.go).
+	KeepLogsFormat     = 12 // An update that changes only keep_logs replaces tasks (same_tasks.go).
+	RestoreFormat      = 12 // A restore repeats no cron run, and marks the volumes (restore.go).
 	PacedRestartFormat = 12 // The leader drives every restart (rolling_restart.go).
 	StandInFormat      = 12 // A revert keeps the starting task of the overlap that it ends (overlap_fallback_stop.go).
 	StopUndoFormat     = 12 // A stop that aborts an update restores the instances' revisions (requests.go).

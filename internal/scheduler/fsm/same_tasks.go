@@ -7,10 +7,9 @@ import (
 	"github.com/dewarhq/dewar/task"
 )
 
-// NewConfig returns the configuration that an update to job would create in a log of the given
-// format, as far as SameTasks is concerned.
-func NewConfig(job task.Job, format int) *Config {
-	return &Config{Job: job, ComparesKeepLogs: format >= KeepLogsFormat}
+// NewConfig returns the configuration that an update to job would create, as far as SameTasks is concerned.
+func NewConfig(job task.Job) *Config {
+	return &Config{Job: job, ComparesKeepLogs: true}
 }
 
 // SameTasks reports whether the tasks of two configurations are the same: whether the jobs differ

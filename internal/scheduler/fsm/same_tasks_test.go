@@ -38,14 +38,14 @@ func TestSameTasksForEveryField(t *testing.T) {
 
 func TestSameTasksWithKeepLogs(t *testing.T) {
 	keeping := task.Job{Task: task.Task{KeepLogs: []string{"web"}}}
-	for format, want := range map[int]bool{KeepLogsFormat - 1: true, KeepLogsFormat: false} {
-		stored, updated := &Config{Job: keeping}, NewConfig(task.Job{}, format)
+	stored := &Config{Job: keeping}
+	for updated, want := range map[*Config]bool{{}: true, NewConfig(task.Job{}): false} {
 		if SameTasks(stored, updated) != want || SameTasks(updated, stored) != want {
-			t.Errorf("format %d: want SameTasks to be %t if keep_logs is removed", format, want)
+			t.Errorf("ComparesKeepLogs is %t: want SameTasks to be %t if keep_logs is removed", updated.ComparesKeepLogs, want)
 		}
-		if !SameTasks(stored, NewConfig(keeping, format)) {
-			t.Errorf("format %d: an unchanged job has other tasks", format)
-		}
+	}
+	if !SameTasks(stored, NewConfig(keeping)) {
+		t.Error("an unchanged job has other tasks")
 	}
 }
 

@@ -102,7 +102,7 @@ func (l *Leader) triggerDueJobs(now time.Time, d *Decision) {
 		}
 		due := p.schedule.Last(job.Cron.DueAfter(p.schedule), now)
 		t := &fsm.Triggered{Job: job.Key, Revision: job.Revision, Due: due.UTC()}
-		if l.state.Format >= fsm.UtcOffsetFormat && p.config.Job.CronTimezone != "" {
+		if p.config.Job.CronTimezone != "" {
 			_, offset := due.Zone()
 			t.UTCOffset = &offset
 		}

@@ -6,8 +6,8 @@ import "github.com/dewarhq/dewar/internal/scheduler/fsm"
 const ReasonExecutorTerminated = "REASON_EXECUTOR_TERMINATED"
 
 // ForLog prepares a status update for the log; the leader calls it before it proposes one. It drops
-// Stderr unless an update may record it, and what the log's format lacks. It also derives ShimLost,
-// Vanished and, after a reboot, HostShutdown. Those depend on the wording of Mesos' messages, which Apply must not.
+// Stderr unless an update may record it. It also derives ShimLost, Vanished and, after a reboot,
+// HostShutdown. Those depend on the wording of Mesos' messages, which Apply must not.
 func ForLog(s *fsm.State, r fsm.Reported) fsm.Reported {
 	t := s.Tasks[r.Task]
 	r.HostShutdown = r.HostShutdown || followsReboot(&r, t)
@@ -16,13 +16,6 @@ func ForLog(s *fsm.State, r fsm.Reported) fsm.Reported {
 	}
 	if t == nil || (t.Health == nil && !t.AwaitsReport) {
 		r.NoHealth = false
-	}
-	if s.Format < fsm.CauseFormat { // the sentences remain
-		r.ForcedStops = nil
-		r.UnsupportedFormat = false
-		if r.Health != nil {
-			r.Health = new(r.Health.ForLastRelease())
-		}
 	}
 	hasRun := t != nil && !t.Ran.IsZero()
 	r.ShimLost = hasRun && losesShim(&r)

@@ -54,10 +54,10 @@ func (c *comparison) sameTasks(a, b *fsm.Config) bool {
 	return c.isSame
 }
 
-// findFloor sets p.floor. A rollback has none, and neither has a log in which Apply ends updates regardless.
+// findFloor sets p.floor. A rollback has none.
 func (p *updatePlanner) findFloor() {
 	u := p.job.Update
-	if u.IsRollingBack() || p.state.Format < fsm.FloorFormat {
+	if u.IsRollingBack() {
 		return
 	}
 	started := makemap.Set(u.Started())

@@ -34,7 +34,7 @@ type DeploymentChange struct {
 	Instances int       `json:"instances"` // number of instances that were deployed
 	At        time.Time `json:"at"`        // when revision was submitted
 
-	Pending []int `json:"pending,omitempty"` // as in the Dewar-Deployment-Pending header of that submission; absent before log format 12
+	Pending []int `json:"pending,omitempty"` // as in the Dewar-Deployment-Pending header of that submission
 
 	Previous          int  `json:"previous,omitempty"` // the revision from before; absent if the job is new, or was of another kind
 	PreviousInstances int  `json:"previous_instances,omitempty"`
