@@ -11,9 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/job"
 	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/scheduler/api/v1"
+	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -142,7 +143,7 @@ func (p *program) addJobInspect(noun *cobra.Command) {
 		}
 		specs := selection.Printable
 		if !asJSON {
-			return p.IO.PrintYAML(schedutil.JobFile{Jobs: specs})
+			return cmdutil.PrintYAML(p.IO, schedutil.JobFile{Jobs: specs})
 		}
 		// Aurora prints the job alone. enable_hooks identifies that format when it is read again.
 		return p.IO.PrintJSON(struct {

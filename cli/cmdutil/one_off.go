@@ -27,14 +27,14 @@ func CheckOneOffCommand(argv []string) error {
 }
 
 // WarnAboutInput warns if standard input is redirected, for a command that does not get it.
-func (s *IOStreams) WarnAboutInput() {
+func WarnAboutInput(s *IOStreams) {
 	if info, err := s.In.Stat(); err == nil && info.Mode()&fs.ModeCharDevice == 0 {
 		s.Logf("warning: the command does not get standard input; use -i to pass it")
 	}
 }
 
 // Relay writes the output of a command unchanged. stream is "stdout" or "stderr".
-func (s *IOStreams) Relay(stream, output string) error {
+func Relay(s *IOStreams, stream, output string) error {
 	w := s.Out
 	if stream == "stderr" {
 		w = s.ErrOut

@@ -12,7 +12,7 @@ import (
 )
 
 // PrintYAML writes v to stdout as YAML, using its JSON field names.
-func (s *IOStreams) PrintYAML(v any) error {
+func PrintYAML(s *IOStreams, v any) error {
 	encoded, err := encodeYAML(v)
 	if err != nil {
 		return fmt.Errorf("print YAML: %w", err)

@@ -101,5 +101,5 @@ func (o *inspectOptions) printTask(header string, t task.Task) error {
 	if err := o.io.Printf("%s", header); err != nil {
 		return err
 	}
-	return o.io.PrintYAML(withSourcePaths(t))
+	return cmdutil.PrintYAML(o.io, withSourcePaths(t))
 }

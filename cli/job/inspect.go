@@ -36,7 +36,7 @@ func newInspectCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 }
 
 func runInspect(ctx context.Context, opts *inspectOptions) error {
-	printConfig := opts.streams.PrintYAML
+	printConfig := func(v any) error { return cmdutil.PrintYAML(opts.streams, v) }
 	if opts.json {
 		printConfig = opts.streams.PrintJSON
 	}

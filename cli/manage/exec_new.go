@@ -67,7 +67,7 @@ func (o *execOptions) runNew(ctx context.Context) error {
 	if o.interactive {
 		return o.enterPlaceholder(ctx, dir)
 	}
-	o.IO.WarnAboutInput()
+	cmdutil.WarnAboutInput(o.IO)
 	defer cmdutil.OnInterrupt(ctx, func(ctx context.Context) {
 		if err := o.Controller.Stop(ctx, dir, "interrupted"); err != nil && ctx.Err() == nil {
 			o.IO.Logf("dewar: %v", err)
@@ -201,7 +201,7 @@ func (o *execOptions) follow(ctx context.Context, dir task.Dir) error {
 			return fmt.Errorf("read the command's output: %s", chunk.Error)
 		}
 		for _, line := range chunk.Lines {
-			if err := o.IO.Relay(string(line.Stream), string(line.Text)+line.Ending); err != nil {
+			if err := cmdutil.Relay(o.IO, string(line.Stream), string(line.Text)+line.Ending); err != nil {
 				return err
 			}
 		}

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/mesos/mesos-go/api/v1/lib/resources"
-
-	"github.com/dewarhq/dewar/cli/cmdutil"
 )
 
 // This file is also compiled into the last release; see compare_test.go.
@@ -102,6 +100,13 @@ func (r *scenarioRun) writeRevision(revision *webRevision) string {
 	return path
 }
 
+// Documented exit statuses. The last release has their constants in another package.
+const (
+	exitConflict = 5
+	exitCanaries = 6
+	exitUsage    = 100
+)
+
 // runCommand runs the CLI, and returns its exit status.
 func (r *scenarioRun) runCommand(command string) int {
 	var args []string
@@ -109,7 +114,7 @@ func (r *scenarioRun) runCommand(command string) int {
 		args = append(args, cmp.Or(r.jobFiles[word], word))
 	}
 	output, status := r.TryDewar(args...)
-	if status == cmdutil.ExitUsage {
+	if status == exitUsage {
 		r.t.Errorf("the scenario is invalid:\n%s\n%s", r.scenario, output)
 	}
 	return status
@@ -118,7 +123,7 @@ func (r *scenarioRun) runCommand(command string) int {
 // deploy runs the commands of the deployment, and returns the exit status of the last one.
 func (r *scenarioRun) deploy() int {
 	status := r.runCommand(r.command)
-	isPaused := status == cmdutil.ExitConflict || status == cmdutil.ExitCanaries
+	isPaused := status == exitConflict || status == exitCanaries
 	if isPaused && r.afterCanary != "" {
 		time.Sleep(canaryPause)
 		status = r.runCommand(r.afterCanary)

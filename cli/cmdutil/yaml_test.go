@@ -19,7 +19,7 @@ func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
 		for _, format := range []struct {
 			print func(*IOStreams, any) error
 			parse func([]byte, any) error
-		}{{(*IOStreams).PrintYAML, yaml.Unmarshal}, {(*IOStreams).PrintJSON, json.Unmarshal}} {
+		}{{PrintYAML, yaml.Unmarshal}, {(*IOStreams).PrintJSON, json.Unmarshal}} {
 			var out strings.Builder
 			if err := format.print(&IOStreams{Out: &out}, map[string][]string{key: {value}}); err != nil {
 				t.Fatal(err)
@@ -36,7 +36,7 @@ func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
 func TestYAMLKeepsTypesAndOrder(t *testing.T) {
 	var out strings.Builder
 	value := json.RawMessage(`{"z": ["on", "1:30", "1.10", "null", "a b"], "a": [true, 9007199254740993, null, {}]}`)
-	if err := (&IOStreams{Out: &out}).PrintYAML(value); err != nil {
+	if err := PrintYAML(&IOStreams{Out: &out}, value); err != nil {
 		t.Fatal(err)
 	}
 	const want = `z:
