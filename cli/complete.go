@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 )
 
 // addTaskCompletion adds shell completion for the TASK and PROCESS arguments in cmd's usage line.
-func addTaskCompletion(cmd *cobra.Command, finder *tasks.Finder) {
+func addTaskCompletion(cmd *cobra.Command, finder *taskctl.Finder) {
 	if !strings.Contains(cmd.Use, "TASK") {
 		return
 	}
@@ -29,7 +29,7 @@ func addTaskCompletion(cmd *cobra.Command, finder *tasks.Finder) {
 	}
 }
 
-func completeTasks(finder *tasks.Finder) []cobra.Completion {
+func completeTasks(finder *taskctl.Finder) []cobra.Completion {
 	statuses, err := finder.Statuses("")
 	if err != nil {
 		return nil
@@ -45,7 +45,7 @@ func completeTasks(finder *tasks.Finder) []cobra.Completion {
 	return slices.Compact(completions)
 }
 
-func completeProcesses(finder *tasks.Finder, query string) []cobra.Completion {
+func completeProcesses(finder *taskctl.Finder, query string) []cobra.Completion {
 	v, err := finder.View(query)
 	if err != nil {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -33,10 +33,10 @@ func TestShortNameAsksOnTerminal(t *testing.T) {
 		status      int
 		stopped     int
 	}{
-		{"web/1", "\n", cmdutil.ExitFailed, 0},
-		{"web/1", "\x04", cmdutil.ExitFailed, 0},
-		{"web/1", "y\n", cmdutil.ExitSuccess, 1},
-		{"www/prod/web", "", cmdutil.ExitSuccess, 2},
+		{"web/1", "\n", cmdio.ExitFailed, 0},
+		{"web/1", "\x04", cmdio.ExitFailed, 0},
+		{"web/1", "y\n", cmdio.ExitSuccess, 1},
+		{"www/prod/web", "", cmdio.ExitSuccess, 2},
 	} {
 		p := startOnTerminal(t, []string{"DEWAR_SCHEDULER=" + s.url}, programs.Path(t, "dewar"), "job", "kill", c.key)
 		if c.answer != "" {
@@ -85,17 +85,17 @@ func TestJobsOnTerminal(t *testing.T) {
 	p = start("restart", "www/*/*")
 	p.waitForOutput("Really restart www/prod/a, www/prod/b? [y/N] ")
 	p.send("n\n")
-	if status := p.wait(); status != cmdutil.ExitFailed {
+	if status := p.wait(); status != cmdio.ExitFailed {
 		t.Errorf("after declining to rerun batch jobs, the exit status is %d", status)
 	}
 	p = start("stop", "www/*/*")
 	p.waitForOutput("Really stop www/prod/a, www/prod/b? [y/N] ")
 	p.send("n\n")
-	if status := p.wait(); status != cmdutil.ExitFailed {
+	if status := p.wait(); status != cmdio.ExitFailed {
 		t.Errorf("after the answer no, the exit status is %d", status)
 	}
 	for _, args := range [][]string{{"stop", "www/*/a"}, {"stop", "www/prod/a", "www/prod/b"}, {"stop", "--yes", "www/*/*"}, {"kill", "www/*/*"}} {
-		if p := start(args...); p.wait() != cmdutil.ExitSuccess {
+		if p := start(args...); p.wait() != cmdio.ExitSuccess {
 			t.Errorf("job %s failed:\n%s", args, p.output())
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/test/support/load"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -61,6 +61,6 @@ func TestDeploymentReportsOOMKillsOfWorkers(t *testing.T) {
 	p = s.startPiped(deploy(greedyWorker, "false", "--atomic", "--timeout", "14s")...)
 	p.waitForStderr("warning: " + kill)
 	p.waitForStderr(" ACTIVE: ") // the explanation that ends the wait
-	p.assertExitCode(cmdutil.ExitFailed)
+	p.assertExitCode(cmdio.ExitFailed)
 	s.requireOutput("undone: "+kill, "history", "shop")
 }

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
@@ -51,7 +51,7 @@ func TestRunAsPID1(t *testing.T) {
 
 	p.signal(syscall.SIGQUIT)
 	p.waitForStderr("last/0 SUCCESS")
-	p.assertExitCode(cmdutil.ExitKilled)
+	p.assertExitCode(cmdio.ExitKilled)
 }
 
 func TestInitForwardsSignals(t *testing.T) {
@@ -75,8 +75,8 @@ func TestInitExitStatus(t *testing.T) {
 	file := s.writeTaskFile(`processes: [{name: a, cmdline: "true"}, {name: b, after: [{process: a}], cmdline: "kill -USR1 $$"}]`)
 	for flag, want := range map[string]int{
 		"--init":   128 + int(syscall.SIGUSR1),
-		"--init=a": cmdutil.ExitFailed, // a succeeded, but the task did not
-		"--init=c": cmdutil.ExitUsage,
+		"--init=a": cmdio.ExitFailed, // a succeeded, but the task did not
+		"--init=c": cmdio.ExitUsage,
 	} {
 		if out, got := s.runPiped("run", flag, file); got != want {
 			t.Errorf("run %s: exit status %d, want %d; output:\n%s", flag, got, want, out)

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -37,7 +37,7 @@ func TestLatePipelineDoesNotRepeatMigration(t *testing.T) {
 	}
 	deploy := func(scheduler string, out *strings.Builder) error {
 		return invocation{
-			io: &cmdutil.IOStreams{Out: out, ErrOut: t.Output()}, getenv: func(string) string { return "" },
+			io: &cmdio.IOStreams{Out: out, ErrOut: t.Output()}, getenv: func(string) string { return "" },
 			args: []string{"job", "run", "--timeout", "1m", "--scheduler", scheduler, file},
 		}.execute(t.Context())
 	}

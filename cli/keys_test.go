@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -63,8 +63,8 @@ func TestInterruptThenDetach(t *testing.T) {
 	if code := p.wait(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
-	if code := s.start("wait", "left").wait(); code != cmdutil.ExitKilled {
-		t.Errorf("dewar wait: exit status %d, want %d", code, cmdutil.ExitKilled)
+	if code := s.start("wait", "left").wait(); code != cmdio.ExitKilled {
+		t.Errorf("dewar wait: exit status %d, want %d", code, cmdio.ExitKilled)
 	}
 }
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -28,7 +28,7 @@ func TestKillAfterShutdown(t *testing.T) {
 	if _, err := launch.Kill(t.Context(), dir, shutdown, time.Minute, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
-	dewar(cmdutil.ExitKilled, "wait", "t")
+	dewar(cmdio.ExitKilled, "wait", "t")
 	dewar(0, "kill", "t")
-	dewar(cmdutil.ExitConflict, "resume", "t")
+	dewar(cmdio.ExitConflict, "resume", "t")
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
@@ -101,8 +101,8 @@ processes:
 	if err := os.WriteFile(filepath.Join(s.dir, "tasks/once/sandbox/go"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.wait(); code != cmdutil.ExitKilled {
-		t.Errorf("exit status %d, want %d", code, cmdutil.ExitKilled)
+	if code := p.wait(); code != cmdio.ExitKilled {
+		t.Errorf("exit status %d, want %d", code, cmdio.ExitKilled)
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, "tasks/once/sandbox/.logs/last/0/stdout")); err != nil {
 		t.Errorf("the finalizer did not run: %v", err)
@@ -120,8 +120,8 @@ processes:
 	p.send("\x03")
 	p.waitForOutput("^C again to kill")
 	p.send("\x03")
-	if code := p.wait(); code != cmdutil.ExitKilled {
-		t.Errorf("exit status %d, want %d", code, cmdutil.ExitKilled)
+	if code := p.wait(); code != cmdio.ExitKilled {
+		t.Errorf("exit status %d, want %d", code, cmdio.ExitKilled)
 	}
 }
 
@@ -156,8 +156,8 @@ processes: [{name: main, cmdline: "echo here; exec sleep 100"}]
 	if err := p.master.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if code := p.wait(); code != cmdutil.ExitKilled {
-		t.Errorf("exit status %d, want %d", code, cmdutil.ExitKilled)
+	if code := p.wait(); code != cmdio.ExitKilled {
+		t.Errorf("exit status %d, want %d", code, cmdio.ExitKilled)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestMoreProcessesThanLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.waitForOutput("61 of 61 done")
-	if code := p.wait(); code != cmdutil.ExitFailed {
+	if code := p.wait(); code != cmdio.ExitFailed {
 		t.Errorf("exit status %d", code)
 	}
 	for _, want := range []string{"FAILED", "broken", " more: "} {
@@ -191,7 +191,7 @@ func TestMoreProcessesThanLines(t *testing.T) {
 func TestStatusOnTerminal(t *testing.T) {
 	needs.AnyUser(t)
 	s := newShell(t)
-	if code := s.start("run", "--task-id", "broken", s.writeTaskFile("processes: [{name: fetch-the-settings-of-all-services, cmdline: exit 7}]")).wait(); code != cmdutil.ExitFailed {
+	if code := s.start("run", "--task-id", "broken", s.writeTaskFile("processes: [{name: fetch-the-settings-of-all-services, cmdline: exit 7}]")).wait(); code != cmdio.ExitFailed {
 		t.Fatalf("exit status %d", code)
 	}
 	p := s.start("status")

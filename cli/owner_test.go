@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
@@ -108,7 +108,7 @@ func TestExecDistrustsOwnersSpec(t *testing.T) {
 	}
 	spec.Cwd = privateDir
 	writeSpec()
-	if output, code := runAsRoot(t, home, "exec", "t", "--", "ls"); strings.Contains(output, "root only") || !strings.Contains(output, "permission denied") || code != cmdutil.ExitSystem {
+	if output, code := runAsRoot(t, home, "exec", "t", "--", "ls"); strings.Contains(output, "root only") || !strings.Contains(output, "permission denied") || code != cmdio.ExitSystem {
 		t.Errorf("in a directory that the user cannot access: exit status %d: %s", code, output)
 	}
 }
@@ -131,7 +131,7 @@ func TestExecRejectsForeignPID(t *testing.T) {
 		t.Fatal(err)
 	}
 	output, code := runAsRoot(t, home, "exec", "t", "--", "id")
-	if !strings.Contains(output, fmt.Sprintf("task belongs to uid 65534, but process %d does not run solely as that user", self.Pid)) || code != cmdutil.ExitConflict {
+	if !strings.Contains(output, fmt.Sprintf("task belongs to uid 65534, but process %d does not run solely as that user", self.Pid)) || code != cmdio.ExitConflict {
 		t.Errorf("exit status %d: %s", code, output)
 	}
 	if err := os.WriteFile(dir.Status(id), before, 0o640); err != nil {
@@ -162,7 +162,7 @@ func TestOtherUsersTaskIsConflict(t *testing.T) {
 			cmd := exec.Command(programs.Path(t, "dewar"), args...)
 			cmd.Dir, cmd.Env = "/", append(os.Environ(), s.env...)
 			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-			if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != cmdutil.ExitConflict {
+			if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != cmdio.ExitConflict {
 				t.Errorf("%s: dewar %s: exit status %d: %s", label, args, cmd.ProcessState.ExitCode(), out)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 
@@ -119,7 +119,7 @@ func TestProgressOfOtherWaitsRequiresTerminal(t *testing.T) {
 	args = append(args, "--wait", "--task-id", "v1")
 	terminals := []*terminal{s.start(args...), s.start("wait", "--ready", "v1")}
 	output, status := s.runPiped(append(args, "--timeout", "12s")...)
-	if status != cmdutil.ExitSystem || strings.Contains(output, "waiting until") {
+	if status != cmdio.ExitSystem || strings.Contains(output, "waiting until") {
 		t.Errorf("without a terminal: exit status %d:\n%s", status, output)
 	}
 	for _, terminal := range terminals {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -39,10 +39,10 @@ func TestRestoreAsksOnTerminal(t *testing.T) {
 		answer  string
 		status  int
 	}{
-		{false, "--yes=false", "", "y\n", cmdutil.ExitSuccess},
-		{true, "--yes", "", "", cmdutil.ExitSuccess},
-		{true, "--yes=false", " and kill 1 task", "y\n", cmdutil.ExitSuccess},
-		{true, "--yes=false", " and kill 1 task", "\n", cmdutil.ExitFailed},
+		{false, "--yes=false", "", "y\n", cmdio.ExitSuccess},
+		{true, "--yes", "", "", cmdio.ExitSuccess},
+		{true, "--yes=false", " and kill 1 task", "y\n", cmdio.ExitSuccess},
+		{true, "--yes=false", " and kill 1 task", "\n", cmdio.ExitFailed},
 	} {
 		job := task.DefaultJob()
 		job.Role, job.Environment, job.Name = "www", "prod", "web"
@@ -61,7 +61,7 @@ func TestRestoreAsksOnTerminal(t *testing.T) {
 		}
 		status, restored := p.wait(), false
 		s.View(func(state *fsm.State) { restored = len(state.Jobs) == 0 })
-		if status != c.status || restored != (c.status == cmdutil.ExitSuccess) {
+		if status != c.status || restored != (c.status == cmdio.ExitSuccess) {
 			t.Errorf("%+v: exit status %d, restored = %v\n%s", c, status, restored, p.output())
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/cli/tasks"
-	"github.com/dewarhq/dewar/internal/config/describe"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/taskctl"
+	"github.com/dewarhq/dewar/program/config/describe"
 )
 
 const rootHelp = `Dewar is a Mesos executor and health-checking process supervisor with a companion
@@ -35,7 +35,7 @@ func newRootCommand(inv invocation) *cobra.Command {
 	root.SetOut(inv.io.Out)
 	root.SetErr(inv.io.ErrOut)
 
-	finder := &tasks.Finder{Getenv: inv.getenv}
+	finder := &taskctl.Finder{Getenv: inv.getenv}
 	flags := root.PersistentFlags()
 	flags.StringVar(&finder.Root, "root", "", "store tasks in `DIR` (environment: DEWAR_ROOT; default: /var/lib/dewar/tasks for root, otherwise ~/.local/state/dewar/tasks)")
 	flags.StringVar(&finder.MesosRoot, "mesos-root", "", "also look for tasks in `DIR`, the Mesos agent's work directory (environment: DEWAR_MESOS_ROOT; default: /var/lib/mesos)")
@@ -46,7 +46,7 @@ func newRootCommand(inv invocation) *cobra.Command {
 		for _, cmd := range group.commands {
 			cmd.GroupID = group.title
 			addTaskCompletion(cmd, finder)
-			schedutil.AddCompletions(cmd, inv.getenv)
+			jobutil.AddCompletions(cmd, inv.getenv)
 			root.AddCommand(cmd)
 		}
 	}

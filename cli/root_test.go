@@ -7,12 +7,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 func newTestRoot() (*cobra.Command, *strings.Builder) {
 	out := &strings.Builder{}
-	streams := &cmdutil.IOStreams{Out: out, ErrOut: out}
+	streams := &cmdio.IOStreams{Out: out, ErrOut: out}
 	return newRootCommand(invocation{io: streams, getenv: func(string) string { return "" }}), out
 }
 
@@ -48,7 +48,7 @@ func TestHelpTopicListsEveryExitCode(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, code := range []int{
-		cmdutil.ExitSuccess, cmdutil.ExitFailed, cmdutil.ExitKilled, cmdutil.ExitLost, cmdutil.ExitConflict, cmdutil.ExitCanaries, cmdutil.ExitUsage, cmdutil.ExitSystem,
+		cmdio.ExitSuccess, cmdio.ExitFailed, cmdio.ExitKilled, cmdio.ExitLost, cmdio.ExitConflict, cmdio.ExitCanaries, cmdio.ExitUsage, cmdio.ExitSystem,
 	} {
 		if !strings.Contains(out.String(), fmt.Sprintf("\n    %d ", code)) {
 			t.Errorf("exit status %d is missing from:\n%s", code, out)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
@@ -71,7 +71,7 @@ func TestTasksWithAwkwardNamesAreAddressable(t *testing.T) {
 func TestInvalidTokenNames(t *testing.T) {
 	s := newShell(t)
 	for _, name := range []string{"", "a b", "a#", "a\u00a0b", "a\vb", "a\x1bb", "a\xffb"} {
-		if out, code := s.runPiped("cluster", "token", name, "read"); code != cmdutil.ExitUsage {
+		if out, code := s.runPiped("cluster", "token", name, "read"); code != cmdio.ExitUsage {
 			t.Errorf("name %q: status %d, output %q", name, code, out)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -176,7 +176,7 @@ func TestProgressOnTerminal(t *testing.T) {
 		}
 	}
 	p.waitForOutput("\x1b[1A\rwww/prod/web  ████████████████████  2 of 2  2 running")
-	if status := p.wait(); status != cmdutil.ExitSuccess {
+	if status := p.wait(); status != cmdio.ExitSuccess {
 		t.Errorf("exit status %d", status)
 	}
 }

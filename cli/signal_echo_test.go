@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -39,7 +39,7 @@ func (s *shell) waitForSandboxFile(name string) {
 // assertStoppedGracefully waits until savingTask has finished, and checks that it was not cut short.
 func (s *shell) assertStoppedGracefully() {
 	s.t.Helper()
-	if out, code := s.runPiped("wait", "t"); code != cmdutil.ExitKilled {
+	if out, code := s.runPiped("wait", "t"); code != cmdio.ExitKilled {
 		s.t.Fatalf("dewar wait: exit status %d: %s", code, out)
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, "tasks/t/sandbox/uploaded")); err != nil {
@@ -75,7 +75,7 @@ func TestEchoDoesNotKillTask(t *testing.T) {
 		p.waitForStderr("main/0 started")
 		s.waitForSandboxFile("ready")
 		signalTogether(t, p.cmd.Process, syscall.SIGTERM, syscall.SIGHUP)
-		p.assertExitCode(cmdutil.ExitKilled)
+		p.assertExitCode(cmdio.ExitKilled)
 		s.assertStoppedGracefully()
 	})
 	t.Run("live view", func(t *testing.T) {
@@ -133,7 +133,7 @@ processes:
 		_, status := s.runPiped("wait", "t")
 		p.assertExitCode(status)
 		_, err = os.Stat(filepath.Join(sandbox, "published"))
-		if status == cmdutil.ExitKilled && errors.Is(err, fs.ErrNotExist) {
+		if status == cmdio.ExitKilled && errors.Is(err, fs.ErrNotExist) {
 			return
 		}
 		t.Logf("exit status %d; stat published: %v", status, err)
@@ -162,7 +162,7 @@ func TestSignalIsRecordedOnce(t *testing.T) {
 		p.waitForStderr("main/0 started")
 		s.waitForSandboxFile("ready")
 		p.signal(syscall.SIGTERM)
-		p.assertExitCode(cmdutil.ExitKilled)
+		p.assertExitCode(cmdio.ExitKilled)
 		s.assertOneKillRequest()
 	})
 	t.Run("live view", func(t *testing.T) {
@@ -197,11 +197,11 @@ func TestSignalStopsTaskWithHungSupervisor(t *testing.T) {
 	start := time.Now()
 	p.signal(syscall.SIGTERM)
 	p.waitForStderr("the stop request is stored")
-	if elapsed := time.Since(start); elapsed >= 2*tasks.RequestTimeout {
-		t.Errorf("the request was stored after %v, want about %v", elapsed, tasks.RequestTimeout)
+	if elapsed := time.Since(start); elapsed >= 2*taskctl.RequestTimeout {
+		t.Errorf("the request was stored after %v, want about %v", elapsed, taskctl.RequestTimeout)
 	}
 	_ = supervisor.Signal(syscall.SIGCONT) // the shim may have replaced it
-	p.assertExitCode(cmdutil.ExitKilled)
+	p.assertExitCode(cmdio.ExitKilled)
 }
 
 func TestTwoDistinctSignalsKillTask(t *testing.T) {
@@ -213,7 +213,7 @@ processes: [{name: main, cmdline: "trap '' TERM; touch ready; sleep 100", stop_t
 	s.waitForSandboxFile("ready")
 	signalTogether(t, p.cmd.Process, syscall.SIGTERM, syscall.SIGINT)
 	p.waitForStderr("killing the task")
-	p.assertExitCode(cmdutil.ExitKilled)
+	p.assertExitCode(cmdio.ExitKilled)
 }
 
 func TestEchoDoesNotKillExecNew(t *testing.T) {

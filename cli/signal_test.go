@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -111,7 +111,7 @@ processes:
 			f.waitForStderr("stopping the task")
 			f.waitForStderr("last/0 SUCCESS")
 			f.waitForStderr("task KILLED")
-			f.assertExitCode(cmdutil.ExitKilled)
+			f.assertExitCode(cmdio.ExitKilled)
 		})
 	}
 }
@@ -143,7 +143,7 @@ func TestNohup(t *testing.T) {
 			if err := os.WriteFile(done, nil, 0o644); err != nil {
 				t.Fatal(err)
 			}
-			p.assertExitCode(cmdutil.ExitSuccess)
+			p.assertExitCode(cmdio.ExitSuccess)
 		})
 	}
 	for _, args := range [][]string{{"logs", "-f", "loud"}, {"tail", "-f", "loud", "main"}} {
@@ -158,7 +158,7 @@ func TestNohup(t *testing.T) {
 			p.waitForStderr("first")
 			p.hangUp()
 			s.runPiped("kill", "--now", "loud")
-			p.assertExitCode(cmdutil.ExitSuccess)
+			p.assertExitCode(cmdio.ExitSuccess)
 		})
 	}
 }
@@ -191,7 +191,7 @@ processes:
 	f.waitForStderr("main/0 stopping with TERM")
 	f.signal(syscall.SIGTERM)
 	f.waitForStderr("killing the task")
-	f.assertExitCode(cmdutil.ExitKilled)
+	f.assertExitCode(cmdio.ExitKilled)
 }
 
 // dewar run starts a new shim if the shim and supervisor of its task are killed.
@@ -210,7 +210,7 @@ processes:
 	f.waitForStderr("task t had no shim or supervisor; started a new shim")
 	f.waitForStderr("main/0 LOST")
 	f.waitForStderr("main/1 SUCCESS")
-	f.assertExitCode(cmdutil.ExitSuccess)
+	f.assertExitCode(cmdio.ExitSuccess)
 }
 
 // TestRunSurvivesClosedPipe closes the other end of stdout and stderr. The task is still

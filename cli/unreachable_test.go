@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/support/ports"
 )
@@ -15,7 +15,7 @@ func TestHintWithoutScheduler(t *testing.T) {
 	_, err := c.ListJobs(t.Context(), "")
 	root, _ := newTestRoot()
 	err = addHint(root, err)
-	if cmdutil.ExitCode(err) != cmdutil.ExitSystem || !strings.Contains(err.Error(), `"dewar local", or set DEWAR_SCHEDULER`) {
-		t.Errorf("exit status %d: %v", cmdutil.ExitCode(err), err)
+	if cmdio.ExitCode(err) != cmdio.ExitSystem || !strings.Contains(err.Error(), `"dewar local", or set DEWAR_SCHEDULER`) {
+		t.Errorf("exit status %d: %v", cmdio.ExitCode(err), err)
 	}
 }

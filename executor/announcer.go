@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/executor/announce"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // announcer announces the task in ZooKeeper while it is listed.

@@ -9,10 +9,10 @@ import (
 	"github.com/dewarhq/dewar/executor/session"
 	"github.com/dewarhq/dewar/executor/status"
 	"github.com/dewarhq/dewar/executor/taskinfo"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/supervisor/metrics"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // supervisorHandle is the loop's handle to the task's supervisor, which runs in a separate goroutine.

@@ -5,8 +5,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // maxTextSize is the maximum size of a Reason or Excerpt, in bytes.

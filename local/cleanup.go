@@ -15,8 +15,8 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/localctl"
 	"github.com/dewarhq/dewar/local/minimesos/cgroupmgr"
+	"github.com/dewarhq/dewar/mesos/localctl"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/sandbox/userns"

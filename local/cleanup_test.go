@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/mounts"
+	"github.com/dewarhq/dewar/sandbox/mounts"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 

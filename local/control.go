@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/localctl"
 	"github.com/dewarhq/dewar/internal/peercred"
+	"github.com/dewarhq/dewar/mesos/localctl"
 )
 
 // listenControl serves the control socket in the background until it is closed.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/mesos/localctl"
 )
 
 // Files in the cluster's directory that only its owner can read. Without these secrets, any

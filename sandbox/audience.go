@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dewarhq/dewar/internal/acl"
-	"github.com/dewarhq/dewar/internal/nss"
+	"github.com/dewarhq/dewar/sandbox/acl"
+	"github.com/dewarhq/dewar/sandbox/nss"
 	"github.com/dewarhq/dewar/sandbox/privacy"
 	"github.com/dewarhq/dewar/task"
 )

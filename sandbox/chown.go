@@ -5,7 +5,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/dewarhq/dewar/internal/mounts"
+	"github.com/dewarhq/dewar/sandbox/mounts"
 )
 
 // chownTree makes owner, who has had no access yet, the owner of everything in the sandbox. It

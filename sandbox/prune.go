@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/dewarhq/dewar/internal/mounts"
+	"github.com/dewarhq/dewar/sandbox/mounts"
 	"github.com/dewarhq/dewar/task"
 )
 

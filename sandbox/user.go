@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/nss"
+	"github.com/dewarhq/dewar/sandbox/nss"
 )
 
 // User is the user that a process runs as.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dewarhq/dewar/internal/nss"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/nss"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/coordinator"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 )
 
 // queryCoordinators queries the coordinators of jobs in the background, and passes the results

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/store"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Callbacks holds the callbacks and settings supplied by the caller of Run, such as a Mesos

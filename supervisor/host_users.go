@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/nss"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
+	"github.com/dewarhq/dewar/sandbox/nss"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )

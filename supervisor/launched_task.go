@@ -6,10 +6,10 @@ import (
 	"os"
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // launchedTask is the content of task.json, with the task's directory and resolved users. Only

@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // maxShutdownFileSize limits the size of the "shutdown" file.

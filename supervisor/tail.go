@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/logscan"
+	"github.com/dewarhq/dewar/task/mask"
 )
 
 // searchedBytes is how much of the end of a log is searched for the cause of a failure.

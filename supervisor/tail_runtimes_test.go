@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // realCrash is a file in testdata/crashes.

@@ -8,11 +8,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/mask"
 	"github.com/dewarhq/dewar/test/support/leaky"
 	"github.com/dewarhq/dewar/test/support/needs"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // storedExcerpt returns what the journal gets of output whose first oldLines were written a minute before the rest.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/nss"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
+	"github.com/dewarhq/dewar/sandbox/nss"
 )
 
 // updateMissingGroups repeats reportMissingGroups, unless the first report is still to come.

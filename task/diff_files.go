@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/sourceurl"
 )
 
 // addFileFields replaces the lists of files and artifacts in the JSON object of t by one field for

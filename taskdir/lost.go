@@ -8,13 +8,13 @@ import (
 	"os"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/logscan"
+	"github.com/dewarhq/dewar/task/mask"
 )
 
 // foldLost synthesizes the end of a task whose container exited before the end was recorded. No

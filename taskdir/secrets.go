@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/mask"
 )
 
 // SecretsReport is what a host tells the scheduler about the secrets of a task.

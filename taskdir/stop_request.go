@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // StopRequest is a request to stop a task, stored in the "shutdown" file.

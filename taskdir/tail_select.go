@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // logProcess describes a process whose log is being read.

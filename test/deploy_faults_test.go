@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -143,7 +143,7 @@ func userLimitFault(limit string) switchFault {
 }
 
 // faultDuration lets every operation fail more than once.
-const faultDuration = 3 * tasks.RetryInterval
+const faultDuration = 3 * taskctl.RetryInterval
 
 // newSmallShop returns a shop on a private host. It has a volume, and a step that is not retried.
 func newSmallShop(t *testing.T) *shop {

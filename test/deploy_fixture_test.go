@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/internal/proc"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/test/support/programs"

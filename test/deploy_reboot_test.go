@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/launch"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -105,7 +105,7 @@ func (d *pausedDeployment) killWorker() {
 }
 
 // stopAll stops the tasks that have a shim, lets the deployment continue, and waits for both.
-func (d *pausedDeployment) stopAll(opts tasks.KillOptions) {
+func (d *pausedDeployment) stopAll(opts taskctl.KillOptions) {
 	if d.between {
 		d.killWorker() // as the end of its scope would
 	}
@@ -119,7 +119,7 @@ func (d *pausedDeployment) stopAll(opts tasks.KillOptions) {
 			dirs = append(dirs, v.Dir)
 		}
 	}
-	controller := &tasks.Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
+	controller := &taskctl.Controller{IO: &cmdio.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
 	opts.NoWait = true
 	must(d.t, controller.Kill(ctx, dirs, opts))
 	d.release()
@@ -135,7 +135,7 @@ func (d *pausedDeployment) stopAll(opts tasks.KillOptions) {
 
 // shutDown does what "dewar kill --shutdown" does, which would stop the tasks of other tests too.
 func (d *pausedDeployment) shutDown() {
-	d.stopAll(tasks.KillOptions{Grace: time.Minute, Shutdown: true})
+	d.stopAll(taskctl.KillOptions{Grace: time.Minute, Shutdown: true})
 }
 
 // mountImage mounts a file system image on the task root.
@@ -154,7 +154,7 @@ func (s *shop) runProgram(name string, args ...string) {
 func (d *pausedDeployment) cutPower(image string) {
 	d.runProgram("cp", "--sparse=always", image, image+".cut")
 	d.killWorker()
-	d.stopAll(tasks.KillOptions{Now: true})
+	d.stopAll(taskctl.KillOptions{Now: true})
 	must(d.t, syscall.Unmount(d.root, syscall.MNT_DETACH))
 	d.mountImage(image + ".cut")
 }

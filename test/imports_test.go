@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -16,41 +17,22 @@ import (
 
 const module = "github.com/dewarhq/dewar/"
 
-// layers lists the top-level folders from the lowest to the highest. A package may import its
-// own folder and the folders of lower layers. The longest matching path decides, so that the
-// public packages can sit below the folders that contain them.
-var layers = [][]string{
-	{"task", "internal"},
-	{"task/file", "scheduler/api/v1"},
-	{"scheduler/client", "shim"},
-	{"sandbox"},
-	{"healthcheck"},
-	{"supervisor"},
-	{"taskdir"},
-	{"launch", "view"},
-	{"executor", "observer"},
-	{"scheduler/place", "scheduler/wording"},
-	{"internal/scheduler"},
-	{"scheduler"},
-	{"cli"},
-	{"local"},
-	{"cmd", "packaging"},
-	{"test"},
-}
+// architecturePage has the order of the directories, in the table under the heading "Layers".
+const architecturePage = "../docs/contributing/architecture.md"
 
 // restricted lists packages that only some of ours may depend on, directly or indirectly. Both
 // columns are space-separated paths that include everything below them.
 var restricted = []struct{ pkgs, users, reason string }{
-	{"github.com/spf13/cobra", "cli cmd internal/config/describe internal/program local/console observer/daemon packaging scheduler/daemon", "only commands parse flags"},
+	{"github.com/spf13/cobra", "cli cmd local/console observer/daemon packaging program scheduler/daemon", "only commands parse flags"},
 	{"charm.land github.com/charmbracelet", "cli cmd/dewar cmd/dewar-local local/console", "only interactive output needs it"},
-	{"github.com/shirou/gopsutil", "cli cmd/dewar cmd/dewar-observer cmd/dewar-scheduler observer scheduler/daemon scheduler/web taskdir/usage view/doctor view/why", "the supervisor and the shim run once per task and must stay small"},
+	{"github.com/shirou/gopsutil", "cli cmd/dewar cmd/dewar-observer cmd/dewar-scheduler host observer scheduler/daemon scheduler/web taskdir/usage view/doctor view/why", "the supervisor and the shim run once per task and must stay small"},
 	{"github.com/opencontainers/runc", "cmd/dewar-container sandbox/container/runtime", "it is large and requires cgo"},
 	{"github.com/google/go-containerregistry", "cmd/dewar-image sandbox/image/pull", "it is large and needed only during a pull"},
-	{"github.com/klauspost/compress/zstd github.com/mikelolasagasti/xz", "cmd/dewar-image internal/unpack sandbox/image/pull", "they are needed only to unpack downloads"},
+	{"github.com/klauspost/compress/zstd github.com/mikelolasagasti/xz", "cmd/dewar-image sandbox/image/pull sandbox/unpack", "they are needed only to unpack downloads"},
 	{"github.com/containerd/cgroups/v3/cgroup1 github.com/containerd/cgroups/v3/cgroup2", "cmd/dewar-local local", "the simulated Mesos must not share its cgroup code with the supervisor"},
 	{"github.com/prometheus", "cmd/dewar-local cmd/dewar-observer cmd/dewar-scheduler local/console observer scheduler", "supervisors write their metrics without a library"},
-	{"github.com/go-zookeeper/zk", "cli cmd executor internal/serverset internal/zk local scheduler", "only service discovery and leader detection use ZooKeeper"},
-	{"github.com/compose-spec/compose-go", "cli cmd/dewar cmd/dewar-local cmd/dewar-scheduler launch local scheduler task/file", "only programs that read task files need it"},
+	{"github.com/go-zookeeper/zk", "cli cmd executor local mesos/serverset mesos/zk scheduler", "only service discovery and leader detection use ZooKeeper"},
+	{"github.com/compose-spec/compose-go", "cli cmd/dewar cmd/dewar-local cmd/dewar-scheduler host local scheduler task/file", "only programs that read task files need it"},
 	{"github.com/miekg/dns", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "only the scheduler serves DNS"},
 	{"github.com/hashicorp go.etcd.io/bbolt", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "only the scheduler has a replicated log"},
 	{"testing", "cmd/dewar-local cmd/dewar-scheduler local/console scheduler", "programs must not link it, but hashicorp/raft does"},
@@ -61,29 +43,40 @@ var restricted = []struct{ pkgs, users, reason string }{
 
 // pure lists the packages that perform no I/O: time and randomness are arguments, and effects
 // are return values.
-const pure = "task healthcheck/judge supervisor/machine executor/session internal/scheduler/fsm internal/scheduler/leader internal/scheduler/query internal/scheduler/timing scheduler/place scheduler/wording internal/cron internal/health internal/logscan local/minimesos/master/machine"
+const pure = "task healthcheck/judge supervisor/machine executor/session scheduler/fsm scheduler/leader scheduler/query scheduler/timing scheduler/place scheduler/wording internal/cron task/health task/logscan local/minimesos/master/machine"
 
 // impure lists what a pure package must not import directly. Indirectly, fmt imports os.
 const impure = "os os/exec os/user net net/http syscall golang.org/x/sys/unix log log/slog math/rand math/rand/v2 crypto/rand context sync"
 
 // flagless lists the packages below cli that contain no commands. They must not import the flag libraries
 // directly. Indirectly, cli/cmdutil does.
-const flagless = "cli/clusterdeploy cli/hostdeploy"
+const flagless = "cli/clusterdeploy"
 
 // forbidden lists exact packages that one of ours must not depend on, directly or indirectly.
 var forbidden = []struct{ pkg, deps, reason string }{
 	{"cmd/dewar-shim", "net encoding/json os/exec os/user regexp log flag text/template " + module + "internal/text", "a shim stays resident for each task"},
 	{"cmd/dewar-executor", "github.com/spf13/cobra " + module + "taskdir " + module + "task/file", "an executor stays resident for each task"},
 	{"cmd/dewar", module + "supervisor", "the CLI starts supervisors and never is one"},
-	{"cmd/dewar-observer", module + "supervisor " + module + "launch " + module + "task/file", "the observer only reads tasks"},
+	{"cmd/dewar-observer", module + "supervisor " + module + "host/launch " + module + "task/file", "the observer only reads tasks"},
 	{"supervisor/journal", "encoding/json net os/exec", "it stores records and does not interpret them"},
 	{"supervisor/control", module + "supervisor", "the CLI links this client"},
-	{"scheduler/service", module + "internal/web " + module + "internal/mesosapi", "the service layer is independent of its transports and of Mesos"},
-	{"internal/scheduler/fsm", module + "internal/scheduler/leader " + module + "internal/scheduler/query " + module + "scheduler/place", "their rules can change in any release, and must not affect the replay of a log"},
-	{"internal/scheduler/leader", module + "scheduler/store " + module + "internal/mesosapi", "the state and the decisions are independent of the log and of Mesos"},
-	{"scheduler/store", module + "internal/mesosapi " + module + "internal/scheduler/leader", "the log is independent of Mesos and of the leader's decisions"},
+	{"scheduler/service", module + "view/web " + module + "mesos/mesosapi", "the service layer is independent of its transports and of Mesos"},
+	{"scheduler/fsm", module + "scheduler/leader " + module + "scheduler/query " + module + "scheduler/place", "their rules can change in any release, and must not affect the replay of a log"},
+	{"scheduler/leader", module + "scheduler/store " + module + "mesos/mesosapi", "the state and the decisions are independent of the log and of Mesos"},
+	{"scheduler/store", module + "mesos/mesosapi " + module + "scheduler/leader", "the log is independent of Mesos and of the leader's decisions"},
 	{"local/minimesos/agent", module + "local/minimesos/master", "agents reach the master only through messages"},
 	{"local/minimesos/master", module + "local/minimesos/agent", "the master reaches agents only through messages"},
+}
+
+// confined lists packages that may depend only on the given ones of ours, although their layer allows more.
+var confined = []struct{ pkgs, deps, reason string }{
+	{"scheduler/client", "internal task mesos/localctl scheduler/admintoken scheduler/api/v1 scheduler/roletoken", "users' programs link it"},
+	{"scheduler/place scheduler/wording", "internal task scheduler/api/v1", "the state and the leader build on it"},
+	{
+		"scheduler/fsm scheduler/leader scheduler/query scheduler/timing",
+		"internal task scheduler/api/v1 scheduler/fsm scheduler/place scheduler/timing scheduler/wording",
+		"the rules are independent of the rest of a node",
+	},
 }
 
 // listed is the output of "go list" for a package.
@@ -97,6 +90,7 @@ func TestImports(t *testing.T) {
 	all := list(t)
 	t.Run("layers", func(t *testing.T) { checkLayers(t, all) })
 	t.Run("restricted", func(t *testing.T) { checkRestricted(t, all) })
+	t.Run("confined", func(t *testing.T) { checkConfined(t, all) })
 	t.Run("pure", func(t *testing.T) {
 		for name := range strings.FieldsSeq(pure) {
 			reject(t, name, lookup(t, all, name).Imports, impure, "it must perform no I/O")
@@ -116,11 +110,13 @@ func TestImports(t *testing.T) {
 	t.Run("slog", func(t *testing.T) { checkSlog(t, all) })
 }
 
+// checkLayers checks that a package imports only from its own directory and from those of lower layers.
 func checkLayers(t *testing.T, all map[string]listed) {
+	layers := readLayers(t)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		folder, level := layerOf(name)
-		if folder == "" {
-			t.Errorf("%s is in no layer", name)
+		dir := layers.dirOf(name)
+		if dir == "" {
+			t.Errorf("%s is in no layer of %s", name, architecturePage)
 			continue
 		}
 		for _, path := range all[name].Imports {
@@ -128,25 +124,47 @@ func checkLayers(t *testing.T, all map[string]listed) {
 			if !ok {
 				continue
 			}
-			depFolder, depLevel := layerOf(dep)
-			// task and the leaf libraries share the lowest layer and may import each other.
-			if depFolder != folder && depLevel > 0 && depLevel >= level {
-				t.Errorf("%s imports %s, but %s is not below %s", name, dep, depFolder, folder)
+			if depDir := layers.dirOf(dep); depDir != dir && layers[depDir] >= layers[dir] {
+				t.Errorf("%s imports %s, but %s is not below %s", name, dep, depDir, dir)
 			}
 		}
 	}
 }
 
-// layerOf returns the entry of layers that contains the package, and its index.
-func layerOf(name string) (folder string, level int) {
-	for i, layer := range layers {
-		for _, f := range layer {
-			if below(name, f) && len(f) > len(folder) {
-				folder, level = f, i
+// layers maps each directory to its row in the table of architecturePage. The lowest layer is first.
+type layers map[string]int
+
+func readLayers(t *testing.T) layers {
+	_, table, _ := strings.Cut(text(t, architecturePage), "\n## Layers\n")
+	rows := layers{}
+	for i, row := range regexp.MustCompile("(?m)^\\| `(.+?)` \\|").FindAllStringSubmatch(table, -1) {
+		for dir := range strings.SplitSeq(row[1], "`, `") {
+			rows[dir] = i
+		}
+	}
+	return rows
+}
+
+// dirOf returns the longest directory that contains a package, or "".
+func (l layers) dirOf(name string) (longest string) {
+	for dir := range l {
+		if below(name, dir) && len(dir) > len(longest) {
+			longest = dir
+		}
+	}
+	return longest
+}
+
+func checkConfined(t *testing.T, all map[string]listed) {
+	for _, rule := range confined {
+		for name := range strings.FieldsSeq(rule.pkgs) {
+			for _, path := range lookup(t, all, name).Deps {
+				if dep, ok := strings.CutPrefix(path, module); ok && !below(dep, rule.deps) {
+					t.Errorf("%s must not depend on %s: %s", name, dep, rule.reason)
+				}
 			}
 		}
 	}
-	return folder, level
 }
 
 func checkRestricted(t *testing.T, all map[string]listed) {

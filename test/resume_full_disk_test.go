@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/manage"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/taskcmd"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -33,7 +33,7 @@ func newSmallShopWithoutVolume(t *testing.T) *shop {
 func (s *shop) findWaitingResumes() (pids []int) {
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range dirs {
-		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), manage.DeferredResumeOperation) {
+		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), taskcmd.DeferredResumeOperation) {
 			pid, _ := strconv.Atoi(filepath.Base(dir))
 			pids = append(pids, pid)
 		}
@@ -68,8 +68,8 @@ func (s *shop) shutDownOld() {
 
 // shutDown stops the active task as a shutdown does.
 func (s *shop) shutDown() {
-	controller := &tasks.Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
-	must(s.t, controller.Kill(s.t.Context(), []task.Dir{s.active()}, tasks.KillOptions{Grace: time.Minute, Shutdown: true}))
+	controller := &taskctl.Controller{IO: &cmdio.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
+	must(s.t, controller.Kill(s.t.Context(), []task.Dir{s.active()}, taskctl.KillOptions{Grace: time.Minute, Shutdown: true}))
 	s.clearEvents()
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
@@ -54,9 +54,9 @@ processes:
 				s.dewar(0, "restart", "billing")
 				t.Cleanup(caller.cancel) // it may have missed the stop
 			} else {
-				controller := &tasks.Controller{IO: &cmdutil.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
+				controller := &taskctl.Controller{IO: &cmdio.IOStreams{Out: io.Discard, ErrOut: io.Discard}, Getenv: os.Getenv}
 				dirs := []task.Dir{task.Dir(filepath.Join(s.root, "billing"))}
-				must(t, controller.Kill(t.Context(), dirs, tasks.KillOptions{Grace: time.Minute, Shutdown: true}))
+				must(t, controller.Kill(t.Context(), dirs, taskctl.KillOptions{Grace: time.Minute, Shutdown: true}))
 				caller.finish(3)
 				if resumed := s.dewar(0, "resume", "--all"); (resumed == "") != (tc.want == "sent\n") {
 					t.Errorf("the resume has printed %q", resumed)

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -72,7 +72,7 @@ func (o *batchOptions) batches(ctx context.Context, t target) ([][]int, error) {
 	}
 	for _, i := range t.Instances {
 		if o.strict && !slices.Contains(active, i) {
-			return nil, schedutil.UsageErrorf("job %s has no active instance %d", t.Key, i)
+			return nil, jobutil.UsageErrorf("job %s has no active instance %d", t.Key, i)
 		}
 	}
 	if len(active) == 0 {
@@ -121,7 +121,7 @@ func (o *batchOptions) restart(ctx context.Context, t target) error {
 		}
 		failed = append(failed, batch...)
 		if len(failed) > o.maxTotalFailures {
-			return schedutil.FailureErrorf(`instances %v of %s did not stay RUNNING for %ds, so the restart was stopped; see "dewar job why %[2]s"`, failed, t.Key, o.watchSeconds)
+			return jobutil.FailureErrorf(`instances %v of %s did not stay RUNNING for %ds, so the restart was stopped; see "dewar job why %[2]s"`, failed, t.Key, o.watchSeconds)
 		}
 	}
 	return nil
@@ -138,25 +138,25 @@ func (o *batchOptions) restartBatch(ctx context.Context, t target, batch []int) 
 	}
 	isSettled := func(current *v1.JobStatus) (settled bool, err error) {
 		if f := current.RestartFailure; f != nil && len(f.Remaining) > 0 { // they would be awaited forever
-			return false, schedutil.FailureErrorf("the restart of %s has failed: %s", t.Key, jobs.RestartFailure(f))
+			return false, jobutil.FailureErrorf("the restart of %s has failed: %s", t.Key, jobs.RestartFailure(f))
 		}
 		failed, settled = evaluateRestart(before, current, batch)
 		return settled, nil
 	}
-	err = schedutil.WatchJob(ctx, t.client, t.Key, isSettled)
+	err = jobutil.WatchJob(ctx, t.client, t.Key, isSettled)
 	if err != nil || len(failed) == len(batch) {
 		return failed, err
 	}
 	watchCtx, cancel := context.WithTimeout(ctx, time.Duration(o.watchSeconds)*time.Second)
 	defer cancel()
-	err = schedutil.WatchJob(watchCtx, t.client, t.Key, func(current *v1.JobStatus) (bool, error) {
+	err = jobutil.WatchJob(watchCtx, t.client, t.Key, func(current *v1.JobStatus) (bool, error) {
 		failed, _ = evaluateRestart(before, current, batch)
 		return len(failed) == len(batch), nil
 	})
 	if watchCtx.Err() == nil {
 		return failed, err
 	}
-	err = schedutil.WatchJob(ctx, t.client, t.Key, isSettled)
+	err = jobutil.WatchJob(ctx, t.client, t.Key, isSettled)
 	return failed, err
 }
 

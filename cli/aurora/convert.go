@@ -5,10 +5,11 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 // NewConvertCommand returns "dewar convert".
-func NewConvertCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewConvertCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	return &cobra.Command{
 		Use:     "convert FILE",
 		Short:   "Convert an Aurora or Thermos file to YAML",

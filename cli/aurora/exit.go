@@ -4,8 +4,8 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
@@ -31,8 +31,8 @@ var errUpdateIncomplete = errors.New("instances were left as they are")
 
 // exitStatus returns the exit status that Aurora's client has for err.
 func (p *program) exitStatus(err error) int {
-	_, isFileError := errors.AsType[*schedutil.FileError](err)
-	exit, _ := errors.AsType[*cmdutil.ExitError](err)
+	_, isFileError := errors.AsType[*jobutil.FileError](err)
+	exit, _ := errors.AsType[*cmdio.ExitError](err)
 	httpStatus := client.StatusCode(err)
 	switch {
 	case err == nil:
@@ -49,9 +49,9 @@ func (p *program) exitStatus(err error) int {
 		return p.rejectedStatus
 	case errors.Is(err, errUpdateIncomplete):
 		return exitUnknownError
-	case errors.Is(err, errNoLeader), cmdutil.ExitCode(err) == cmdutil.ExitSystem:
+	case errors.Is(err, errNoLeader), cmdio.ExitCode(err) == cmdio.ExitSystem:
 		return exitNetworkError
-	case cmdutil.ExitCode(err) == cmdutil.ExitUsage:
+	case cmdio.ExitCode(err) == cmdio.ExitUsage:
 		return exitInvalidParameter
 	}
 	return exitCommandFailure

@@ -13,7 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/job"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -78,7 +78,7 @@ func (p *program) addJobAdd(noun *cobra.Command) {
 	until.addFlag(p.addAuroraVerb(noun, "add KEY/INSTANCES COUNT", func(ctx context.Context, args arguments) error {
 		count, err := strconv.Atoi(args.rest[0])
 		if err != nil || count < 1 || count > task.MaxInstances {
-			return schedutil.UsageErrorf("invalid instance count %s: expected 1 to %d", task.Quote(args.rest[0]), task.MaxInstances)
+			return jobutil.UsageErrorf("invalid instance count %s: expected 1 to %d", task.Quote(args.rest[0]), task.MaxInstances)
 		}
 		return p.forEachJob(ctx, args.key, func(t target) error {
 			added, err := t.addInstances(ctx, count)
@@ -101,7 +101,7 @@ func (t target) addInstances(ctx context.Context, count int) ([]int, error) {
 	}
 	size := len(status.Each)
 	if len(t.Instances) != 1 || t.Instances[0] >= size || status.Each[t.Instances[0]].Wanted != v1.InstanceRunning {
-		return nil, schedutil.UsageErrorf("specify exactly one active instance of %s to use as the template for the new ones", t.Key)
+		return nil, jobutil.UsageErrorf("specify exactly one active instance of %s to use as the template for the new ones", t.Key)
 	}
 	next := size
 	for status.Each[next-1].Wanted != v1.InstanceRunning {
@@ -143,7 +143,7 @@ func (p *program) addJobInspect(noun *cobra.Command) {
 		}
 		specs := selection.Printable
 		if !asJSON {
-			return cmdutil.PrintYAML(p.IO, schedutil.JobFile{Jobs: specs})
+			return cmdutil.PrintYAML(p.IO, jobutil.JobFile{Jobs: specs})
 		}
 		// Aurora prints the job alone. enable_hooks identifies that format when it is read again.
 		return p.IO.PrintJSON(struct {
@@ -179,7 +179,7 @@ func (p *program) addJobStatus(noun *cobra.Command) {
 		if asJSON {
 			return p.printJobStatusJSON(ctx, args.key)
 		}
-		printer := schedutil.Printer{IO: p.IO}
+		printer := jobutil.Printer{IO: p.IO}
 		return p.forEachJob(ctx, args.key, func(t target) error {
 			status, err := t.client.JobStatus(ctx, t.Key)
 			if err != nil {
@@ -231,7 +231,7 @@ func (p *program) addQuotaVerbs() {
 		if err != nil {
 			return err
 		}
-		printer := schedutil.Printer{IO: p.IO, JSON: asJSON}
+		printer := jobutil.Printer{IO: p.IO, JSON: asJSON}
 		return printer.Print(v1.Quotas{Quotas: quotas}, formatQuotas(quotas))
 	})
 	addJSONFlag(flags, &asJSON)

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/zk"
+	"github.com/dewarhq/dewar/mesos/zk"
 )
 
 // zkTimeout bounds the leader lookup in ZooKeeper.

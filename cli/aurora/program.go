@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -19,7 +19,7 @@ var Names = []string{"aurora", "thermos"}
 
 // Config holds what the emulated programs need from dewar.
 type Config struct {
-	IO     *cmdutil.IOStreams
+	IO     *cmdio.IOStreams
 	Getenv func(string) string
 
 	// RunDewar runs a single-host dewar command and returns its error without printing it. If
@@ -39,8 +39,8 @@ type program struct {
 	cluster string // named on the command line
 	strict  bool   // --strict
 	verbose bool   // --verbose
-	conn    *schedutil.Connection
-	loader  *schedutil.JobLoader
+	conn    *jobutil.Connection
+	loader  *jobutil.JobLoader
 }
 
 // Main runs a command line of the program name, one of Names. It prints any error and returns the
@@ -53,7 +53,7 @@ func Main(ctx context.Context, name string, args []string, config Config) int {
 		if slices.Contains(p.verbs, cmd) {
 			err = fmt.Errorf("%s: %w", p.verbName(cmd), err)
 		}
-		err = cmdutil.UsageError(err)
+		err = cmdio.UsageError(err)
 	}
 	if err != nil && err.Error() != "" {
 		p.IO.Logf("%s: %v", name, err)
@@ -68,8 +68,8 @@ func newProgram(name string, config Config) *program {
 	p := &program{
 		Config:         config,
 		rejectedStatus: exitAPIError,
-		conn:           &schedutil.Connection{IO: config.IO, Getenv: config.Getenv},
-		loader:         schedutil.NewJobLoader(config.IO, config.Getenv),
+		conn:           &jobutil.Connection{IO: config.IO, Getenv: config.Getenv},
+		loader:         jobutil.NewJobLoader(config.IO, config.Getenv),
 	}
 	p.loader.Files.AnySuffix = true
 	p.root = p.newGroup(name)
@@ -149,17 +149,17 @@ func (p *program) usage() string {
 func (p *program) useCluster(name string) error {
 	address, err := findScheduler(name, p.Getenv)
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	p.cluster = name
 	p.conn.URLs = address
 	return nil
 }
 
-func (p *program) changeOptions() schedutil.ChangeOptions {
-	return schedutil.NewChangeOptions(p.IO, p.newClient)
+func (p *program) changeOptions() jobutil.ChangeOptions {
+	return jobutil.NewChangeOptions(p.IO, p.newClient)
 }
 
-func (p *program) queryOptions(arg string, asJSON bool) *schedutil.QueryOptions {
-	return &schedutil.QueryOptions{Client: p.newClient, Printer: schedutil.Printer{IO: p.IO, JSON: asJSON}, Args: []string{arg}, FullKeys: true}
+func (p *program) queryOptions(arg string, asJSON bool) *jobutil.QueryOptions {
+	return &jobutil.QueryOptions{Client: p.newClient, Printer: jobutil.Printer{IO: p.IO, JSON: asJSON}, Args: []string{arg}, FullKeys: true}
 }

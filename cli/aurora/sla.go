@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -66,7 +66,7 @@ func formatUpCounts(uptimes []time.Duration, durations string) (string, error) {
 		n, daysErr := strconv.ParseUint(days, 10, 16)
 		threshold, err := time.ParseDuration("0s" + rest)
 		if daysErr != nil || err != nil {
-			return "", schedutil.UsageErrorf("invalid value %s for --durations: expected a duration (examples: 1d12h, 10m)", task.Quote(value))
+			return "", jobutil.UsageErrorf("invalid value %s for --durations: expected a duration (examples: 1d12h, 10m)", task.Quote(value))
 		}
 		thresholds = append(thresholds, threshold+time.Duration(n)*day)
 	}
@@ -101,7 +101,7 @@ func formatUptimes(uptimes []time.Duration, percentiles string) (string, error) 
 	for value := range strings.SplitSeq(percentiles, ",") {
 		percent, err := strconv.ParseFloat(value, 64)
 		if err != nil || !(percent > 0 && percent < 100) {
-			return "", schedutil.UsageErrorf("invalid value %s for --percentiles: expected a number between 0 and 100", task.Quote(value))
+			return "", jobutil.UsageErrorf("invalid value %s for --percentiles: expected a number between 0 and 100", task.Quote(value))
 		}
 		percents = append(percents, percent)
 	}

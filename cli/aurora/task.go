@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/cli/remote"
-	"github.com/dewarhq/dewar/cli/schedutil"
 )
 
 func (p *program) addTaskVerbs() {
@@ -42,7 +42,7 @@ func (p *program) addTaskVerbs() {
 // CLUSTER/ROLE/ENVIRONMENT/NAME/INSTANCE:PATH.
 func (p *program) runSCP(ctx context.Context, opts *remote.Options, paths []string) error {
 	if len(paths) < 2 {
-		return schedutil.UsageErrorf("task scp requires a source and a destination")
+		return jobutil.UsageErrorf("task scp requires a source and a destination")
 	}
 	cluster := ""
 	for i, path := range paths {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -40,7 +40,7 @@ func (p *program) addThermosVerbs() {
 	flags.StringP("port", "P", "", "") // ignored
 
 	c.addVerb("kill REGEX+", func(ctx context.Context, args arguments) error {
-		return c.runOnMatches(ctx, "kill", tasks.FilterActive, args.rest, "--now")
+		return c.runOnMatches(ctx, "kill", taskctl.FilterActive, args.rest, "--now")
 	})
 	c.addVerb("read TASK", c.forward("read"))
 	c.forwardSwitch(c.addVerb("tail TASK PROCESS?", c.forward("tail", "--follow")), "stderr", "--stderr")
@@ -104,7 +104,7 @@ func (c *dewarCommand) run(ctx context.Context, name string, flags, args []strin
 // runOnMatches runs a dewar command on the tasks that pass filter and whose IDs start with a match
 // of one of the regular expressions.
 func (c *dewarCommand) runOnMatches(ctx context.Context, name, filter string, expressions []string, flags ...string) error {
-	finder := &tasks.Finder{Root: c.root, MesosRoot: c.mesosRoot, Getenv: c.program.Getenv}
+	finder := &taskctl.Finder{Root: c.root, MesosRoot: c.mesosRoot, Getenv: c.program.Getenv}
 	all, err := finder.Statuses(filter)
 	if err != nil {
 		return err

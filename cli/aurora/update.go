@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/sorting"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -79,7 +79,7 @@ func (p *program) addUpdateControl(noun *cobra.Command, action string, resulting
 			case err != nil && !client.IsNotFound(err):
 				return err
 			case len(updates) == 0 || updates[0].Over:
-				return schedutil.UsageErrorf("job %s has no update in progress", t.Key)
+				return jobutil.UsageErrorf("job %s has no update in progress", t.Key)
 			case slices.Contains(resulting, updates[0].Status):
 				return p.IO.Printf("job %s: its update is %s already\n", t.Key, updates[0].Status)
 			}
@@ -119,7 +119,7 @@ func (p *program) runUpdateList(ctx context.Context, pattern string, opts *updat
 	}
 	statuses, err := expandUpdateStatuses(opts.statuses)
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	entries := []updateEntry{}
 	for _, j := range matches {
@@ -150,11 +150,11 @@ func (p *program) addUpdateInfo(noun *cobra.Command, use string, activeOnly bool
 			u, err := t.findUpdate(ctx, updateID(args))
 			switch {
 			case client.IsNotFound(err):
-				return schedutil.UsageErrorf("job %s has no updates", t.Key)
+				return jobutil.UsageErrorf("job %s has no updates", t.Key)
 			case err != nil:
 				return err
 			case activeOnly && updateID(args) == "" && u.Over:
-				return schedutil.UsageErrorf(`job %s has no update in progress; "aurora update list" shows the IDs of earlier ones`, t.Key)
+				return jobutil.UsageErrorf(`job %s has no update in progress; "aurora update list" shows the IDs of earlier ones`, t.Key)
 			}
 			id := cmp.Or(updateID(args), strconv.Itoa(u.Revision))
 			if asJSON {
@@ -177,7 +177,7 @@ func (t target) findUpdate(ctx context.Context, id string) (*v1.Update, error) {
 			return &u, nil
 		}
 	}
-	return nil, schedutil.UsageErrorf(`job %s has no such update; "aurora update list" shows the IDs`, t.Key)
+	return nil, jobutil.UsageErrorf(`job %s has no such update; "aurora update list" shows the IDs`, t.Key)
 }
 
 // waitForUpdates waits for an update of each selected job to end, even while it is paused. It
@@ -189,15 +189,15 @@ func (p *program) waitForUpdates(ctx context.Context, key string, idOf func(job 
 		case err != nil || u.Status == wanted:
 			return err
 		case u.Status == v1.UpdateRolledForward || u.Status == v1.UpdateRolledBack:
-			return schedutil.FailureErrorf(`update of %s is %s; see "aurora update info"`, t.Key, u.Status)
+			return jobutil.FailureErrorf(`update of %s is %s; see "aurora update info"`, t.Key, u.Status)
 		}
 		return fmt.Errorf(`update of %s is %s: %w; see "aurora update info"`, t.Key, u.Status, errUpdateIncomplete)
 	})
 }
 
 func (t target) waitForUpdate(ctx context.Context, id string) (u *v1.Update, err error) {
-	display := schedutil.NewProgressDisplay(t.streams, 1, false)
-	err = schedutil.WatchJob(ctx, t.client, t.Key, func(*v1.JobStatus) (bool, error) {
+	display := jobutil.NewProgressDisplay(t.streams, 1, false)
+	err = jobutil.WatchJob(ctx, t.client, t.Key, func(*v1.JobStatus) (bool, error) {
 		if u, err = t.findUpdate(ctx, id); err != nil {
 			return false, err
 		}

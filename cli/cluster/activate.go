@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -19,13 +20,13 @@ import (
 )
 
 type activateOptions struct {
-	schedutil.Printer
-	client schedutil.ClientFunc
+	jobutil.Printer
+	client jobutil.ClientFunc
 	hosts  []string
 }
 
-func newActivateCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &activateOptions{Printer: schedutil.Printer{IO: streams}, client: newClient}
+func newActivateCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &activateOptions{Printer: jobutil.Printer{IO: streams}, client: newClient}
 	cmd := &cobra.Command{
 		Use:   "activate HOST...",
 		Short: "Return drained hosts to service",
@@ -53,7 +54,7 @@ func runActivate(ctx context.Context, opts *activateOptions) error {
 		return errors.Join(errs...)
 	}
 	if err != nil {
-		return schedutil.WithExitCode(err)
+		return jobutil.WithExitCode(err)
 	}
 	var out strings.Builder
 	for _, host := range opts.hosts {

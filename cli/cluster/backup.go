@@ -12,18 +12,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 )
 
 type backupOptions struct {
-	streams *cmdutil.IOStreams
-	client  schedutil.ClientFunc
+	streams *cmdio.IOStreams
+	client  jobutil.ClientFunc
 	path    string
 }
 
-func newBackupCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newBackupCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &backupOptions{streams: streams, client: newClient}
 	return &cobra.Command{
 		Use:   "backup [FILE]",
@@ -34,7 +35,7 @@ func newBackupCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 			if len(args) == 1 {
 				opts.path = args[0]
 				if opts.path == "" {
-					return schedutil.UsageErrorf("FILE must not be empty")
+					return jobutil.UsageErrorf("FILE must not be empty")
 				}
 			}
 			return runBackup(cmd.Context(), opts)
@@ -70,7 +71,7 @@ func isFile(w io.Writer, path string) bool {
 }
 
 // needsSummary is false for a routine backup without a terminal, because cron mails any output.
-func needsSummary(ctx context.Context, c *client.Client, streams *cmdutil.IOStreams) bool {
+func needsSummary(ctx context.Context, c *client.Client, streams *cmdio.IOStreams) bool {
 	if streams.IsStdoutTTY() {
 		return true
 	}
@@ -92,7 +93,7 @@ func saveBackup(ctx context.Context, c *client.Client, path string) (*backupSumm
 	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
-		return nil, schedutil.UsageErrorf("write backup: %w", err)
+		return nil, jobutil.UsageErrorf("write backup: %w", err)
 	}
 	summary, err := downloadBackup(ctx, c, f)
 	if name == path {
@@ -115,7 +116,7 @@ func downloadBackup(ctx context.Context, c *client.Client, w io.Writer) (*backup
 	go func() {
 		err := c.Backup(ctx, io.MultiWriter(w, writer))
 		writer.Close()
-		downloaded <- schedutil.WithExitCode(err)
+		downloaded <- jobutil.WithExitCode(err)
 	}()
 	summary, err := summarizeBackup(reader)
 	if err != nil {

@@ -7,15 +7,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // NewCommand returns "dewar cluster".
-func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{Use: "cluster", Short: "Manage scheduler nodes, agents, backups and tokens", Example: "  dewar cluster status"}
-	newClient := schedutil.NewGroup(cmd, streams, getenv)
+	newClient := jobutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(
 		newStatusCommand(streams, newClient),
 		newAgentsCommand(streams, newClient),
@@ -33,12 +34,12 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 
 var noArgs = cmdutil.RangeArgs(0, 0, "no arguments")
 
-func newStatusCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newStatusCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show the status of the scheduler nodes", Args: noArgs}
-	return schedutil.NewQueryCommand(cmd, streams, newClient, runStatus)
+	return jobutil.NewQueryCommand(cmd, streams, newClient, runStatus)
 }
 
-func runStatus(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runStatus(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
@@ -50,12 +51,12 @@ func runStatus(ctx context.Context, opts *schedutil.QueryOptions) error {
 	return opts.Print(status, jobs.Cluster(status))
 }
 
-func newAgentsCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newAgentsCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	cmd := &cobra.Command{Use: "agents", Short: "List the Mesos agents and their states", Args: noArgs}
-	return schedutil.NewQueryCommand(cmd, streams, newClient, runAgents)
+	return jobutil.NewQueryCommand(cmd, streams, newClient, runAgents)
 }
 
-func runAgents(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runAgents(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
@@ -67,12 +68,12 @@ func runAgents(ctx context.Context, opts *schedutil.QueryOptions) error {
 	return opts.Print(v1.Agents{Agents: agents}, jobs.Agents(agents, time.Now()))
 }
 
-func newOffersCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newOffersCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	cmd := &cobra.Command{Use: "offers", Short: "List the current resource offers", Args: noArgs}
-	return schedutil.NewQueryCommand(cmd, streams, newClient, runOffers)
+	return jobutil.NewQueryCommand(cmd, streams, newClient, runOffers)
 }
 
-func runOffers(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runOffers(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -23,15 +24,15 @@ const (
 )
 
 type drainOptions struct {
-	schedutil.Printer
-	client  schedutil.ClientFunc
+	jobutil.Printer
+	client  jobutil.ClientFunc
 	request v1.Maintenance // without hosts, the command only shows the drains
 	wait    bool
 }
 
-func newDrainCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &drainOptions{Printer: schedutil.Printer{IO: streams}, client: newClient}
-	timeout := cmdutil.Duration(defaultDrainTimeout)
+func newDrainCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &drainOptions{Printer: jobutil.Printer{IO: streams}, client: newClient}
+	timeout := cmdio.Duration(defaultDrainTimeout)
 	var until string
 	cmd := &cobra.Command{
 		Use:   "drain [HOST...]",
@@ -51,16 +52,16 @@ an error, and nothing is drained. Without HOST, the command lists all drains.`,
 			}
 			if len(hosts) > 0 {
 				if opts.request.Until, err = parseTime(until, time.Now()); err != nil {
-					return cmdutil.UsageError(err)
+					return cmdio.UsageError(err)
 				}
 			}
-			return schedutil.WithExitCode(runDrain(cmd.Context(), opts))
+			return jobutil.WithExitCode(runDrain(cmd.Context(), opts))
 		},
 	}
 	cmd.Flags().StringVar(&until, "until", "", "return the hosts to service at `TIME`: 18:30, \"2026-01-31 18:30\", or a duration such as 3h")
 	cmd.Flags().Var(&timeout, "timeout", "time after which tasks are stopped regardless of sla_policy; 0 means immediately")
 	cmd.Flags().BoolVar(&opts.wait, "wait", false, "wait until no tasks remain and show the progress")
-	schedutil.AddReasonFlag(cmd, &opts.request.Reason)
+	jobutil.AddReasonFlag(cmd, &opts.request.Reason)
 	cmdutil.AddJSONFlag(cmd, &opts.JSON)
 	return cmd
 }
@@ -71,7 +72,7 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 		return err
 	}
 	if opts.wait {
-		c.OutageTimeout = schedutil.OutageTimeout
+		c.OutageTimeout = jobutil.OutageTimeout
 	}
 	var drains []v1.Drain
 	warned := false
@@ -87,14 +88,14 @@ func runDrain(ctx context.Context, opts *drainOptions) error {
 		drains, err = c.DrainHosts(ctx, opts.request)
 		hasUnknown := warnUnknownHosts(opts.IO, drains)
 		if hasUnknown && opts.wait { // a drain in advance has taken the short name of a host
-			return cmdutil.UsageError(errors.New("cannot wait for the drain of an unknown host; remove that drain, and try again"))
+			return cmdio.UsageError(errors.New("cannot wait for the drain of an unknown host; remove that drain, and try again"))
 		}
 	}
 	if err != nil {
 		return err
 	}
 	if opts.wait {
-		if drains, err = waitForDrains(ctx, c, drains, schedutil.NewProgressDisplay(opts.IO, len(drains), opts.JSON)); err != nil {
+		if drains, err = waitForDrains(ctx, c, drains, jobutil.NewProgressDisplay(opts.IO, len(drains), opts.JSON)); err != nil {
 			return err
 		}
 	}
@@ -123,8 +124,8 @@ func warnPinnedInstances(ctx context.Context, c *client.Client, opts *drainOptio
 
 // waitForDrains waits until no tasks remain on the hosts of initial, and returns their final
 // status. It fails if one of the hosts is activated before that.
-func waitForDrains(ctx context.Context, c *client.Client, initial []v1.Drain, display *schedutil.ProgressDisplay) ([]v1.Drain, error) {
-	ctx, stop := schedutil.NotifyInterrupt(ctx)
+func waitForDrains(ctx context.Context, c *client.Client, initial []v1.Drain, display *jobutil.ProgressDisplay) ([]v1.Drain, error) {
+	ctx, stop := jobutil.NotifyInterrupt(ctx)
 	defer stop()
 	current := initial
 	lastCount := map[string]int{}
@@ -140,7 +141,7 @@ func waitForDrains(ctx context.Context, c *client.Client, initial []v1.Drain, di
 			if ok {
 				watched = append(watched, d)
 			} else if n := lastCount[first.Host]; n > 0 {
-				return nil, schedutil.ConflictErrorf(`host %s was activated with %s remaining; run "dewar cluster drain %[1]s" to start over`, first.Host, text.Count(n, "task"))
+				return nil, jobutil.ConflictErrorf(`host %s was activated with %s remaining; run "dewar cluster drain %[1]s" to start over`, first.Host, text.Count(n, "task"))
 			}
 			lastCount[first.Host] = d.Tasks
 			remaining += d.Tasks

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -42,7 +42,7 @@ func requireKnownHosts(ctx context.Context, c *client.Client, names []string) er
 		hosts = append(hosts, a.Host)
 	}
 	problem := describeUnknownHost(unknown[0], task.NearestHost(unknown[0], hosts))
-	return cmdutil.UsageError(fmt.Errorf("%s\nnothing was drained; see \"dewar cluster agents\", or omit --wait to drain a host in advance", problem))
+	return cmdio.UsageError(fmt.Errorf("%s\nnothing was drained; see \"dewar cluster agents\", or omit --wait to drain a host in advance", problem))
 }
 
 // unknownHosts returns the names that are not the ID of an agent, its host name or leading labels of that.
@@ -60,7 +60,7 @@ func unknownHosts(names []string, agents []v1.Agent) []string {
 
 // warnUnknownHosts warns about hosts that may be misspelled, and reports whether there are any. The scheduler
 // accepts them, because it does not know hosts that are down or have made no offer.
-func warnUnknownHosts(streams *cmdutil.IOStreams, drains []v1.Drain) (warned bool) {
+func warnUnknownHosts(streams *cmdio.IOStreams, drains []v1.Drain) (warned bool) {
 	for _, d := range drains {
 		if d.Seen {
 			continue

@@ -6,14 +6,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-func newPeersCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newPeersCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	cmd := cmdutil.RequireSubcommand(&cobra.Command{Use: "peers", Short: "Add and remove scheduler nodes"})
 	cmd.AddCommand(
 		newMembershipCommand(&cobra.Command{
@@ -36,7 +37,7 @@ type membershipChange func(c *client.Client, ctx context.Context, node string) (
 
 // newMembershipCommand completes cmd as a command that calls change, confirms it with the
 // past-tense verb, and prints the resulting nodes.
-func newMembershipCommand(cmd *cobra.Command, streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, change membershipChange, verb string) *cobra.Command {
+func newMembershipCommand(cmd *cobra.Command, streams *cmdio.IOStreams, newClient jobutil.ClientFunc, change membershipChange, verb string) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := newClient()
 		if err != nil {
@@ -44,7 +45,7 @@ func newMembershipCommand(cmd *cobra.Command, streams *cmdutil.IOStreams, newCli
 		}
 		status, err := change(c, cmd.Context(), args[0])
 		if err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 		return streams.Printf("%s node %s\n\n%s", verb, text.Printable(args[0]), jobs.Cluster(status))
 	}

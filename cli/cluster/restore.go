@@ -9,21 +9,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 type restoreOptions struct {
-	streams *cmdutil.IOStreams
-	client  schedutil.ClientFunc
+	streams *cmdio.IOStreams
+	client  jobutil.ClientFunc
 	path    string
 	dryRun  bool
 	yes     bool
 }
 
-func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newRestoreCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &restoreOptions{streams: streams, client: newClient}
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
@@ -32,7 +33,7 @@ func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 		Args:  cmdutil.RangeArgs(1, 1, "a FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.path = args[0]
-			return schedutil.WithExitCode(runRestore(cmd.Context(), opts))
+			return jobutil.WithExitCode(runRestore(cmd.Context(), opts))
 		},
 	}
 	cmd.Flags().BoolVar(&opts.dryRun, "dry-run", false, "only list the jobs and running tasks that the backup lacks")
@@ -43,12 +44,12 @@ func newRestoreCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 func runRestore(ctx context.Context, opts *restoreOptions) error {
 	f, err := os.Open(opts.path)
 	if err != nil {
-		return schedutil.UsageErrorf("read backup: %w", err)
+		return jobutil.UsageErrorf("read backup: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil || !info.Mode().IsRegular() {
-		return schedutil.UsageErrorf("read backup: %s is not a regular file", task.Quote(opts.path))
+		return jobutil.UsageErrorf("read backup: %s is not a regular file", task.Quote(opts.path))
 	}
 	c, err := opts.client()
 	if err != nil {
@@ -77,14 +78,14 @@ func runRestore(ctx context.Context, opts *restoreOptions) error {
 }
 
 // confirmRestore prints a preview, and returns an error unless the scheduler is empty or the user confirms it.
-func confirmRestore(streams *cmdutil.IOStreams, preview *restorePreview) error {
+func confirmRestore(streams *cmdio.IOStreams, preview *restorePreview) error {
 	fmt.Fprint(streams.ErrOut, text.PrintableLines(preview.String()))
 	if preview.currentJobs == 0 {
 		return nil
 	}
-	if !schedutil.CanPrompt(streams) {
-		return schedutil.UsageErrorf("the scheduler has %s, so a restore requires confirmation, but stdin is not a terminal; to %s, use --yes",
+	if !jobutil.CanPrompt(streams) {
+		return jobutil.UsageErrorf("the scheduler has %s, so a restore requires confirmation, but stdin is not a terminal; to %s, use --yes",
 			text.Count(preview.currentJobs, "job"), preview.request())
 	}
-	return schedutil.Prompt(streams, preview.request())
+	return jobutil.Prompt(streams, preview.request())
 }

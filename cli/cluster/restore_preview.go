@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -34,7 +34,7 @@ type restorePreview struct {
 func previewRestore(ctx context.Context, c *client.Client, path string, r io.Reader) (*restorePreview, error) {
 	backup, err := summarizeBackup(r)
 	if err != nil {
-		return nil, schedutil.UsageErrorf("read backup: %w", err)
+		return nil, jobutil.UsageErrorf("read backup: %w", err)
 	}
 	jobs, err := c.ListJobs(ctx, "")
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -17,7 +18,7 @@ import (
 )
 
 type tokenOptions struct {
-	streams    *cmdutil.IOStreams
+	streams    *cmdio.IOStreams
 	name, role string
 	jobRoles   []string // nil without --roles
 	json       bool
@@ -29,7 +30,7 @@ type tokenOutput struct {
 	Line  string `json:"line"` // to be added to the scheduler's token file
 }
 
-func newTokenCommand(streams *cmdutil.IOStreams) *cobra.Command {
+func newTokenCommand(streams *cmdio.IOStreams) *cobra.Command {
 	opts := &tokenOptions{streams: streams}
 	cmd := &cobra.Command{
 		Use:   "token NAME read|deploy|admin",
@@ -39,7 +40,7 @@ func newTokenCommand(streams *cmdutil.IOStreams) *cobra.Command {
 		Args: cmdutil.RangeArgs(2, 2, "a NAME and a role (read, deploy or admin)"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("roles") && len(opts.jobRoles) == 0 {
-				return schedutil.UsageErrorf("--roles must not be empty (example: --roles www,api)")
+				return jobutil.UsageErrorf("--roles must not be empty (example: --roles www,api)")
 			}
 			opts.name, opts.role = args[0], args[1]
 			return runToken(opts)
@@ -52,14 +53,14 @@ func newTokenCommand(streams *cmdutil.IOStreams) *cobra.Command {
 
 func runToken(opts *tokenOptions) error {
 	if !slices.Contains([]string{v1.RoleRead, v1.RoleDeploy, v1.RoleAdmin}, opts.role) {
-		return schedutil.UsageErrorf("invalid role %s: expected read, deploy or admin", task.Quote(opts.role))
+		return jobutil.UsageErrorf("invalid role %s: expected read, deploy or admin", task.Quote(opts.role))
 	}
 	if name := opts.name; name == "" || text.Printable(name) != name || strings.ContainsFunc(name, unicode.IsSpace) || strings.Contains(name, "#") {
-		return schedutil.UsageErrorf("invalid token name %s: must not be empty or contain spaces, control characters or #", task.Quote(name))
+		return jobutil.UsageErrorf("invalid token name %s: must not be empty or contain spaces, control characters or #", task.Quote(name))
 	}
 	token, line, err := newToken(opts)
 	if err != nil {
-		return schedutil.UsageErrorf("%v", err)
+		return jobutil.UsageErrorf("%v", err)
 	}
 	if opts.json {
 		return opts.streams.PrintJSON(tokenOutput{token, line})

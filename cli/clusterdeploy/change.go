@@ -3,7 +3,7 @@ package clusterdeploy
 import (
 	"slices"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -67,6 +67,6 @@ func (c *change) isSupersededIn(o *observation) bool {
 	case status.Cron != "":
 		return !o.isScheduled()
 	}
-	isStopped := len(schedutil.InstancesThatAre(status, v1.InstanceRunning)) == 0
+	isStopped := len(jobutil.InstancesThatAre(status, v1.InstanceRunning)) == 0
 	return isStopped && status.Instances > 0 // scaling to 0 is not a stop
 }

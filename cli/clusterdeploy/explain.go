@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -14,13 +14,13 @@ import (
 // print it first, and end with the cause.
 type logError struct {
 	error
-	log string // see schedutil.FailedTask.QuoteLog
+	log string // see jobutil.FailedTask.QuoteLog
 }
 
 func (e logError) Unwrap() error { return e.error }
 
 // withLog attaches the log of a task to the error of its failure.
-func (s *step) withLog(ctx context.Context, c *client.Client, err error, failed schedutil.FailedTask) error {
+func (s *step) withLog(ctx context.Context, c *client.Client, err error, failed jobutil.FailedTask) error {
 	return logError{error: err, log: failed.QuoteLog(ctx, c, err.Error())}
 }
 
@@ -30,10 +30,10 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 	if i == nil || i.Task == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), schedutil.ExplainTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jobutil.ExplainTimeout)
 	defer cancel()
-	err = schedutil.WithInstanceCause(ctx, c, err, i)
-	failed := schedutil.FailedTask{Job: s.Job, ID: i.Task.ID}
+	err = jobutil.WithInstanceCause(ctx, c, err, i)
+	failed := jobutil.FailedTask{Job: s.Job, ID: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.Process = i.Health.LastFailure.Process
 	}
@@ -42,7 +42,7 @@ func (s *step) withCause(ctx context.Context, c *client.Client, err error, i *v1
 
 // withFailureLog adds the end of the log of an instance's last failure to an error.
 func (s *step) withFailureLog(ctx context.Context, c *client.Client, err error, i *v1.Instance) error {
-	failed := schedutil.FailedTask{Job: s.Job, ID: i.Task.ID}
+	failed := jobutil.FailedTask{Job: s.Job, ID: i.Task.ID}
 	if i.Health != nil && i.Health.LastFailure != nil {
 		failed.ID = i.Health.LastFailure.Task
 		failed.Process = i.Health.LastFailure.Process
@@ -55,7 +55,7 @@ func (s *step) withFailureLog(ctx context.Context, c *client.Client, err error, 
 // taskFailure returns why a task or its ancestor has failed, or "". It covers the causes that are
 // not a process's, such as the disk limit.
 func taskFailure(ctx context.Context, c *client.Client, t *v1.Task) string {
-	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
+	ctx, cancel := context.WithTimeout(ctx, jobutil.ExplainTimeout)
 	defer cancel()
 	if t.Status != v1.TaskFailed && t.Ancestor != "" {
 		if ancestor, err := c.Task(ctx, t.Ancestor); err == nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -84,7 +84,7 @@ func (s *step) findHostless(status *v1.JobStatus) (hostless []int) {
 			hostless = append(hostless, i.Instance)
 		}
 	}
-	if 2*ready <= len(schedutil.InstancesThatAre(status, v1.InstanceRunning)) {
+	if 2*ready <= len(jobutil.InstancesThatAre(status, v1.InstanceRunning)) {
 		return nil
 	}
 	return hostless

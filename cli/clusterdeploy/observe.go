@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -89,7 +89,7 @@ func (o *observation) matchesFile() bool {
 // isActive reports whether the job is scheduled, is updating, or has an instance that is meant to run, even
 // if that is pending or keeps crashing.
 func (o *observation) isActive() bool {
-	wanted := schedutil.InstancesThatAre(o.status, v1.InstanceRunning)
+	wanted := jobutil.InstancesThatAre(o.status, v1.InstanceRunning)
 	return len(wanted) > 0 || o.isScheduled() || o.isUpdating()
 }
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
@@ -46,12 +46,12 @@ func judgeOutcome(err error) outcome {
 	if isAbsence(err) {
 		return outcomeHostsAbsent
 	}
-	switch cmdutil.ExitCode(err) {
-	case cmdutil.ExitSuccess:
+	switch cmdio.ExitCode(err) {
+	case cmdio.ExitSuccess:
 		return outcomeSucceeded
-	case cmdutil.ExitConflict, cmdutil.ExitCanaries:
+	case cmdio.ExitConflict, cmdio.ExitCanaries:
 		return outcomeBlocked
-	case cmdutil.ExitSystem:
+	case cmdio.ExitSystem:
 		return outcomeUnknown
 	}
 	return outcomeFailed
@@ -115,7 +115,7 @@ func (d *deployment) announceUndo(failure error) {
 // reviewChanges finds out what has become of changes that are not undone. That only adds detail to the
 // summary, so it ignores errors.
 func (d *deployment) reviewChanges(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, schedutil.ExplainTimeout)
+	ctx, cancel := context.WithTimeout(ctx, jobutil.ExplainTimeout)
 	defer cancel()
 	for _, s := range d.steps {
 		if s.change == nil {
@@ -153,7 +153,7 @@ func (d *deployment) explainStop(ctx context.Context, err error) error {
 		return fmt.Errorf("interrupted: %s", advice)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return schedutil.WithCause(fmt.Errorf("timed out after %v: %s", &d.Timeout, advice), d.timeoutCause)
+		return jobutil.WithCause(fmt.Errorf("timed out after %v: %s", &d.Timeout, advice), d.timeoutCause)
 	}
 	return fmt.Errorf("%w\n%s", err, advice)
 }

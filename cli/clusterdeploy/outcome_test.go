@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -50,13 +50,13 @@ func TestJudgeOutcome(t *testing.T) {
 		{"batch job stopped", batch(jobs.Progress{Failed: v1.TaskKilled}), 3, outcomeFailed},
 		{"batch job lost", batch(jobs.Progress{Failed: v1.TaskLost}), 4, outcomeFailed},
 		{"batch result discarded", batch(jobs.Progress{Unknown: []int{0}}), 111, outcomeUnknown},
-		{"hosts absent", absenceError{schedutil.FailureErrorf("not ready")}, 1, outcomeHostsAbsent},
-		{"job removed", schedutil.RemovedError("a/b/c"), 5, outcomeBlocked},
-		{"request rejected", schedutil.UsageErrorf("invalid"), 100, outcomeFailed},
+		{"hosts absent", absenceError{jobutil.FailureErrorf("not ready")}, 1, outcomeHostsAbsent},
+		{"job removed", jobutil.RemovedError("a/b/c"), 5, outcomeBlocked},
+		{"request rejected", jobutil.UsageErrorf("invalid"), 100, outcomeFailed},
 		{"outage", client.ErrUnavailable, 111, outcomeUnknown},
 		{"interrupted", context.Canceled, 111, outcomeUnknown},
 	} {
-		status := cmdutil.ExitCode(test.err)
+		status := cmdio.ExitCode(test.err)
 		if got := judgeOutcome(test.err); got != test.want || status != test.status {
 			t.Errorf("%s: got outcome %d and exit status %d, want %d and %d", test.name, got, status, test.want, test.status)
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
@@ -52,7 +52,7 @@ func CheckQuotaPlan(steps []QuotaStep) error {
 			limit := r.amount(quotaLimits(q.Limits))
 			exceedsLimit := limit >= 0 && used[q.Role] > limit
 			if growth > 0 && exceedsLimit {
-				return schedutil.ConflictErrorf("quota exceeded: with %s, role %s would use %s, but its quota is %s; no job was changed",
+				return jobutil.ConflictErrorf("quota exceeded: with %s, role %s would use %s, but its quota is %s; no job was changed",
 					s.Diff.Job, q.Role, r.format(used[q.Role]), r.format(limit))
 			}
 			if s.Temporary {
@@ -75,7 +75,7 @@ func checkJobLimit(steps []QuotaStep) error {
 			left[role] = *s.Diff.JobsLeft
 		}
 		if left[role] == 0 {
-			return schedutil.ConflictErrorf("with %s, role %s would exceed the scheduler's max-role-jobs; no job was changed", s.Diff.Job, role)
+			return jobutil.ConflictErrorf("with %s, role %s would exceed the scheduler's max-role-jobs; no job was changed", s.Diff.Job, role)
 		}
 		left[role]--
 	}

@@ -7,25 +7,25 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 )
 
 // Options configures a deployment.
 type Options struct {
-	schedutil.Printer // receives progress and warnings
+	jobutil.Printer // receives progress and warnings
 
-	NewClient schedutil.ClientFunc
-	Load      func(context.Context) (schedutil.Selection, error) // returns the jobs, with image digests
-	Path      string                                             // of their file, for messages
-	Reason    string                                             // recorded with each update
+	NewClient jobutil.ClientFunc
+	Load      func(context.Context) (jobutil.Selection, error) // returns the jobs, with image digests
+	Path      string                                           // of their file, for messages
+	Reason    string                                           // recorded with each update
 
 	// Timeout limits everything except an undo. If it is set, the waits for readiness and for an
 	// unavailable scheduler last until it has passed. If it is 0, they last for each service's
-	// start_timeout and for schedutil.OutageTimeout.
-	Timeout cmdutil.Duration
+	// start_timeout and for jobutil.OutageTimeout.
+	Timeout cmdio.Duration
 
 	Atomic    bool // after a failure, undo the changes to services and cron jobs
 	DryRun    bool // only check and plan
@@ -69,7 +69,7 @@ type deployment struct {
 }
 
 // Run makes one attempt at a deployment. Canceling ctx interrupts it. The error carries the exit status
-// (cmdutil.ExitCode), and the Result is valid even with an error.
+// (cmdio.ExitCode), and the Result is valid even with an error.
 func Run(ctx context.Context, opts Options) (Result, error) {
 	d := &deployment{Options: opts, began: time.Now()}
 	err := d.run(ctx)
@@ -95,9 +95,9 @@ func (d *deployment) run(ctx context.Context) error {
 		defer cancel()
 		err = d.deploy(limitedCtx)
 	}
-	err = d.explainStop(limitedCtx, schedutil.WithExitCode(err))
+	err = d.explainStop(limitedCtx, jobutil.WithExitCode(err))
 	d.printHostless()
-	awaitsPromotion := cmdutil.ExitCode(err) == cmdutil.ExitCanaries
+	awaitsPromotion := cmdio.ExitCode(err) == cmdio.ExitCanaries
 	if d.Atomic && (err == nil || awaitsPromotion) {
 		d.printUnconfirmed()
 	}
@@ -125,7 +125,7 @@ func (d *deployment) load(ctx context.Context) error {
 	for _, spec := range slices.Compact(selection.Jobs) {
 		key := client.JobKey(spec)
 		if seen[key] {
-			return schedutil.UsageErrorf("%s defines job %s for several clusters; specify the keys to deploy", d.Path, key)
+			return jobutil.UsageErrorf("%s defines job %s for several clusters; specify the keys to deploy", d.Path, key)
 		}
 		seen[key] = true
 		s := newStep(spec, slices.Contains(selection.ExplicitWatch, spec))
@@ -137,6 +137,6 @@ func (d *deployment) load(ctx context.Context) error {
 	if d.client, err = d.NewClient(); err != nil {
 		return err
 	}
-	d.client.OutageTimeout = cmp.Or(time.Duration(d.Timeout), schedutil.OutageTimeout)
+	d.client.OutageTimeout = cmp.Or(time.Duration(d.Timeout), jobutil.OutageTimeout)
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -89,7 +89,7 @@ func (d *deployment) formatSummary(err error) string {
 		table = append(table, []string{fmt.Sprintf("%-9s", s.describeState()), s.Job, s.Version, s.Note})
 	}
 	summary := "the deployment is incomplete:"
-	if cmdutil.ExitCode(err) == cmdutil.ExitCanaries {
+	if cmdio.ExitCode(err) == cmdio.ExitCanaries {
 		summary = "the deployment is waiting for you to promote its canaries:"
 	}
 	for line := range strings.Lines(table.String()) {

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -19,7 +19,7 @@ var errStale = errors.New("the result is unknown")
 
 // watch is Watcher.Watch, except that a status which stays stale counts as an outage. A status is stale
 // while the scheduler cannot confirm it with Mesos. The removal of the job is a conflict.
-func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, check schedutil.CheckFunc) error {
+func (d *deployment) watch(ctx context.Context, w *jobutil.Watcher, s *step, check jobutil.CheckFunc) error {
 	var stale *v1.Stale
 	var rollout string
 	lastEvidence := time.Now()
@@ -36,7 +36,7 @@ func (d *deployment) watch(ctx context.Context, w *schedutil.Watcher, s *step, c
 	})
 	switch {
 	case client.IsNotFound(err):
-		return schedutil.RemovedError(s.Job)
+		return jobutil.RemovedError(s.Job)
 	case errors.Is(err, context.DeadlineExceeded) && stale != nil:
 		return fmt.Errorf("%w, because the status of %s is %s", errStale, s.Job, text.Printable(stale.String()))
 	}
@@ -55,7 +55,7 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 			return nil, err
 		}
 		if !o.matchesFile() {
-			return nil, schedutil.SupersededError(ctx, d.client, s.Job)
+			return nil, jobutil.SupersededError(ctx, d.client, s.Job)
 		}
 		if o.diff.MatchesUpdate != nil { // which may yet be rolled back
 			o.status.Rolling = cmp.Or(o.status.Rolling, "an update is ending")
@@ -70,13 +70,13 @@ func (d *deployment) confirm(ctx context.Context, s *step, status *v1.JobStatus)
 // followUpdate waits until the update to a revision is over or paused, and returns it as last seen. It
 // returns nil if the change required no update.
 func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*v1.Update, error) {
-	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
-	wait := schedutil.UpdateWait{Client: d.client, Revision: revision, Note: display.LogAbove}
+	display := jobutil.NewProgressDisplay(d.IO, 1, d.JSON)
+	wait := jobutil.UpdateWait{Client: d.client, Revision: revision, Note: display.LogAbove}
 	var cause string
 	wait.Show = func(p jobs.Progress) {
 		// A rollback can take start_timeout or longer, so its cause is printed at once.
 		if cause == "" && wait.Update.Status == v1.UpdateRollingBack {
-			cause = schedutil.FailureCause(wait.Update)
+			cause = jobutil.FailureCause(wait.Update)
 			if cause != "" {
 				display.Logf("the update of %s is being rolled back: %s", s.Job, text.Printable(cause))
 				d.hasPrintedCause = true
@@ -84,7 +84,7 @@ func (d *deployment) followUpdate(ctx context.Context, s *step, revision int) (*
 		}
 		display.Update(0, s.Job, p)
 	}
-	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
+	err := d.watch(ctx, jobutil.NewWatcher(d.client, 1), s, wait.CheckFunc(ctx))
 	if errors.Is(err, context.DeadlineExceeded) {
 		d.timeoutCause = wait.Cause(ctx)
 	}
@@ -106,27 +106,27 @@ func (d *deployment) waitForUpdate(ctx context.Context, s *step) error {
 	if err == nil && len(u.Skipped) > 0 {
 		d.IO.Logf("warning: the update of %s %s", s.Job, jobs.Skipped(u))
 	}
-	toleratesFailures := u.Status == v1.UpdateRolledForward || schedutil.AwaitsPromotion(u)
+	toleratesFailures := u.Status == v1.UpdateRolledForward || jobutil.AwaitsPromotion(u)
 	if toleratesFailures || len(u.Failures) == 0 {
 		return err
 	}
 	f := u.Failures[0]
-	return s.withLog(ctx, d.client, err, schedutil.FailedTask{Job: s.Job, ID: f.Task, Process: f.Process, StoredStderr: f.Stderr})
+	return s.withLog(ctx, d.client, err, jobutil.FailedTask{Job: s.Job, ID: f.Task, Process: f.Process, StoredStderr: f.Stderr})
 }
 
 // judgeUpdate returns the State of a step whose update is over or paused, and an error unless the deployment
 // may continue.
 func (s *step) judgeUpdate(u *v1.Update) (state string, _ error) {
 	switch {
-	case schedutil.AwaitsPromotion(u):
+	case jobutil.AwaitsPromotion(u):
 		const format = `the canaries of %s are healthy; run "dewar job promote %[1]s" and then this command again, or "dewar job rollback %[1]s"`
-		return statePaused, &cmdutil.ExitError{Code: cmdutil.ExitCanaries, Err: fmt.Errorf(format, s.Job)}
+		return statePaused, &cmdio.ExitError{Code: cmdio.ExitCanaries, Err: fmt.Errorf(format, s.Job)}
 	case u.Paused():
-		return statePaused, schedutil.UpdateError(u) // exit status 5
+		return statePaused, jobutil.UpdateError(u) // exit status 5
 	case u.Status != v1.UpdateRolledForward:
-		return stateFailed, schedutil.UpdateError(u) // exit status 1
+		return stateFailed, jobutil.UpdateError(u) // exit status 1
 	case len(u.Unplaced) > 0 && !s.excusesUnplaced(u):
-		return stateFailed, schedutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
+		return stateFailed, jobutil.FailureErrorf(`the update of %s %s; the other instances have the new version; see "dewar job why %[1]s"`, s.Job, jobs.Skipped(u))
 	}
 	return stateStarted, nil
 }
@@ -148,16 +148,16 @@ func (s *step) excusesUnplaced(u *v1.Update) bool {
 // waitForSuccess waits until all instances of a batch job have finished, and returns an error unless they
 // have succeeded.
 func (d *deployment) waitForSuccess(ctx context.Context, s *step) error {
-	display := schedutil.NewProgressDisplay(d.IO, 1, d.JSON)
+	display := jobutil.NewProgressDisplay(d.IO, 1, d.JSON)
 	var p jobs.Progress
-	var delay schedutil.DelayNote
-	err := d.watch(ctx, schedutil.NewWatcher(d.client, 1), s, func(status *v1.JobStatus) (bool, time.Duration, error) {
+	var delay jobutil.DelayNote
+	err := d.watch(ctx, jobutil.NewWatcher(d.client, 1), s, func(status *v1.JobStatus) (bool, time.Duration, error) {
 		status, err := d.confirm(ctx, s, status)
 		if err != nil {
 			return false, 0, err
 		}
 		if len(status.Each) < s.spec.Instances {
-			return false, 0, schedutil.ConflictErrorf("job %s was scaled down while this command was running, so some instances have no result", s.Job)
+			return false, 0, jobutil.ConflictErrorf("job %s was scaled down while this command was running, so some instances have no result", s.Job)
 		}
 		p = jobs.ComputeProgress(status, jobs.Finished, nil)
 		display.Update(0, s.Job, delay.AddTo(ctx, d.client, status, p))
@@ -193,9 +193,9 @@ func (d *deployment) conclude(ctx context.Context, s *step, state string, p jobs
 func (s *step) judgeProgress(p jobs.Progress) error {
 	switch {
 	case p.Failed != "":
-		return &cmdutil.ExitError{Code: schedutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
+		return &cmdio.ExitError{Code: jobutil.TaskExitCodes[p.Failed], Err: fmt.Errorf("job %s is %s", s.Job, p.Failed)}
 	case len(p.Unknown) > 0: // an older scheduler has discarded the results
-		return fmt.Errorf("%w; pass --rerun to run the job again, or name the other jobs to continue without it", schedutil.UnknownResultError(s.Job, p.Unknown))
+		return fmt.Errorf("%w; pass --rerun to run the job again, or name the other jobs to continue without it", jobutil.UnknownResultError(s.Job, p.Unknown))
 	}
 	return nil
 }

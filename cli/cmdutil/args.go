@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/task"
 )
 
@@ -66,7 +67,7 @@ func RequireSubcommand(cmd *cobra.Command) *cobra.Command {
 
 func unknownCommand(parent *cobra.Command, name string) error {
 	if hint := foreignCommands[hintKey(parent, name)]; hint != "" {
-		return UsageError(fmt.Errorf("unknown command %q; %s", name, hint))
+		return cmdio.UsageError(fmt.Errorf("unknown command %q; %s", name, hint))
 	}
 	var names, candidates []string
 	for _, sub := range parent.Commands() {
@@ -74,7 +75,7 @@ func unknownCommand(parent *cobra.Command, name string) error {
 			continue
 		}
 		if slices.Contains(sub.SuggestFor, name) {
-			return UsageError(fmt.Errorf("unknown command %s for %q; use %q", task.Quote(name), parent.CommandPath(), sub.CommandPath()))
+			return cmdio.UsageError(fmt.Errorf("unknown command %s for %q; use %q", task.Quote(name), parent.CommandPath(), sub.CommandPath()))
 		}
 		names = append(names, sub.Name())
 		if len(sub.Name()) > 2 { // gc and rm are close to every short word
@@ -90,7 +91,7 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	default:
 		err = fmt.Errorf(`%w; see "dewar --help"`, err)
 	}
-	return UsageError(err)
+	return cmdio.UsageError(err)
 }
 
 // OptionalArg returns args[i], or "" if there is no such argument.
@@ -99,4 +100,9 @@ func OptionalArg(args []string, i int) string {
 		return args[i]
 	}
 	return ""
+}
+
+// AddJSONFlag adds --json to cmd.
+func AddJSONFlag(cmd *cobra.Command, value *bool) {
+	cmd.Flags().BoolVar(value, "json", false, "print JSON")
 }

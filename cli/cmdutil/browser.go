@@ -8,13 +8,14 @@ import (
 	"os/exec"
 	"path/filepath"
 
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/observer/access"
 )
 
 // FindBrowser returns the program that opens URLs, or "" if stdout is not a terminal or
 // there is no graphical session.
-func FindBrowser(streams *IOStreams, getenv func(string) string) string {
+func FindBrowser(streams *cmdio.IOStreams, getenv func(string) string) string {
 	if !streams.IsStdoutTTY() || getenv("DISPLAY")+getenv("WAYLAND_DISPLAY") == "" {
 		return ""
 	}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/stopsignal"
 )
 
@@ -21,20 +22,20 @@ import (
 // CheckOneOffCommand rejects a command that a task cannot store, because JSON would replace its invalid bytes.
 func CheckOneOffCommand(argv []string) error {
 	if slices.ContainsFunc(argv, func(arg string) bool { return !utf8.ValidString(arg) }) {
-		return UsageError(errors.New("with --new, the command must be valid UTF-8"))
+		return cmdio.UsageError(errors.New("with --new, the command must be valid UTF-8"))
 	}
 	return nil
 }
 
 // WarnAboutInput warns if standard input is redirected, for a command that does not get it.
-func WarnAboutInput(s *IOStreams) {
+func WarnAboutInput(s *cmdio.IOStreams) {
 	if info, err := s.In.Stat(); err == nil && info.Mode()&fs.ModeCharDevice == 0 {
 		s.Logf("warning: the command does not get standard input; use -i to pass it")
 	}
 }
 
 // Relay writes the output of a command unchanged. stream is "stdout" or "stderr".
-func Relay(s *IOStreams, stream, output string) error {
+func Relay(s *cmdio.IOStreams, stream, output string) error {
 	w := s.Out
 	if stream == "stderr" {
 		w = s.ErrOut

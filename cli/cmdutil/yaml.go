@@ -8,11 +8,12 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
 // PrintYAML writes v to stdout as YAML, using its JSON field names.
-func PrintYAML(s *IOStreams, v any) error {
+func PrintYAML(s *cmdio.IOStreams, v any) error {
 	encoded, err := encodeYAML(v)
 	if err != nil {
 		return fmt.Errorf("print YAML: %w", err)

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -17,11 +18,11 @@ func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
 		value := "a" + strings.Join(rapid.SliceOf(rapid.SampledFrom(parts)).Draw(t, "parts"), "")
 		key := strings.ReplaceAll(value, "\n", "")
 		for _, format := range []struct {
-			print func(*IOStreams, any) error
+			print func(*cmdio.IOStreams, any) error
 			parse func([]byte, any) error
-		}{{PrintYAML, yaml.Unmarshal}, {(*IOStreams).PrintJSON, json.Unmarshal}} {
+		}{{PrintYAML, yaml.Unmarshal}, {(*cmdio.IOStreams).PrintJSON, json.Unmarshal}} {
 			var out strings.Builder
-			if err := format.print(&IOStreams{Out: &out}, map[string][]string{key: {value}}); err != nil {
+			if err := format.print(&cmdio.IOStreams{Out: &out}, map[string][]string{key: {value}}); err != nil {
 				t.Fatal(err)
 			}
 			var got map[string][]string
@@ -36,7 +37,7 @@ func TestYAMLAndJSONEscapeControlCharacters(t *testing.T) {
 func TestYAMLKeepsTypesAndOrder(t *testing.T) {
 	var out strings.Builder
 	value := json.RawMessage(`{"z": ["on", "1:30", "1.10", "null", "a b"], "a": [true, 9007199254740993, null, {}]}`)
-	if err := PrintYAML(&IOStreams{Out: &out}, value); err != nil {
+	if err := PrintYAML(&cmdio.IOStreams{Out: &out}, value); err != nil {
 		t.Fatal(err)
 	}
 	const want = `z:

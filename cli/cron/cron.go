@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // NewCommand returns "dewar cron".
-func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "cron",
 		Short:   "Manage cron jobs",
@@ -22,9 +23,9 @@ func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.C
 		Long: `A cron job is a job with a cron_schedule. "dewar job run" sets its schedule,
 and "dewar job stop" suspends it.
 
-` + schedutil.KeyHelp,
+` + jobutil.KeyHelp,
 	}
-	newClient := schedutil.NewGroup(cmd, streams, getenv)
+	newClient := jobutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(
 		newListCommand(streams, newClient),
 		newNextCommand(streams, newClient),
@@ -36,15 +37,15 @@ and "dewar job stop" suspends it.
 	return cmd
 }
 
-func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newListCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "list",
 		Short: "List cron jobs with their next and last runs",
 		Args:  cmdutil.NoArgs,
 	}, streams, newClient, runList)
 }
 
-func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runList(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
@@ -78,21 +79,21 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 	return opts.IO.Printf("%s", jobs.CronList(schedules, time.Now()))
 }
 
-func newNextCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newNextCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "next KEY...",
 		Short: "Show the next scheduled runs, in the job's time zone and in UTC",
 		Args:  cmdutil.MinArgs(1, "at least one KEY"),
 	}
 	count := cmd.Flags().IntP("count", "n", client.DefaultCronTimes, "show the next `N` runs")
-	return schedutil.NewQueryCommand(cmd, streams, newClient, func(ctx context.Context, opts *schedutil.QueryOptions) error {
+	return jobutil.NewQueryCommand(cmd, streams, newClient, func(ctx context.Context, opts *jobutil.QueryOptions) error {
 		return RunNext(ctx, opts, *count)
 	})
 }
 
 // RunNext prints the next count scheduled runs of the selected cron jobs.
-func RunNext(ctx context.Context, opts *schedutil.QueryOptions, count int) error {
-	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
+func RunNext(ctx context.Context, opts *jobutil.QueryOptions, count int) error {
+	return opts.ForEachJob(ctx, func(c *client.Client, t jobutil.Target) error {
 		status, err := c.CronStatus(ctx, t.Key, count)
 		if err != nil {
 			return err
@@ -101,16 +102,16 @@ func RunNext(ctx context.Context, opts *schedutil.QueryOptions, count int) error
 	})
 }
 
-func newHistoryCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newHistoryCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "history KEY...",
 		Short: "Show past and skipped runs, newest first",
 		Args:  cmdutil.MinArgs(1, "at least one KEY"),
 	}, streams, newClient, runHistory)
 }
 
-func runHistory(ctx context.Context, opts *schedutil.QueryOptions) error {
-	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
+func runHistory(ctx context.Context, opts *jobutil.QueryOptions) error {
+	return opts.ForEachJob(ctx, func(c *client.Client, t jobutil.Target) error {
 		status, err := c.CronStatus(ctx, t.Key, client.DefaultCronTimes)
 		if err != nil {
 			return err
@@ -121,14 +122,14 @@ func runHistory(ctx context.Context, opts *schedutil.QueryOptions) error {
 
 // ControlOptions are the options of "dewar cron start", "pause" and "resume".
 type ControlOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	Action string
 	Keys   []string
 	Reason string
 }
 
-func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, action, short string) *cobra.Command {
-	opts := &ControlOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), Action: action}
+func newControlCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, action, short string) *cobra.Command {
+	opts := &ControlOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient), Action: action}
 	cmd := &cobra.Command{
 		Use:   action + " KEY...",
 		Short: short,
@@ -138,9 +139,9 @@ func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 			return RunControl(cmd.Context(), opts)
 		},
 	}
-	schedutil.AddReasonFlag(cmd, &opts.Reason)
+	jobutil.AddReasonFlag(cmd, &opts.Reason)
 	if action == v1.ActionStart {
-		opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
+		opts.AddFlags(cmd, jobutil.DefaultWaitTimeout)
 	} else {
 		cmdutil.AddJSONFlag(cmd, &opts.JSON)
 	}
@@ -149,7 +150,7 @@ func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 
 // RunControl applies an action to the selected cron jobs.
 func RunControl(ctx context.Context, opts *ControlOptions) error {
-	return opts.ChangeJobs(ctx, opts.Keys, jobs.Finished, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	return opts.ChangeJobs(ctx, opts.Keys, jobs.Finished, func(c *client.Client, t jobutil.Target) (*v1.Done, error) {
 		return c.ControlCron(ctx, t.Key, opts.Action, opts.Reason)
 	})
 }

@@ -1,8 +1,8 @@
 package inspect
 
 import (
-	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/sourceurl"
 )
 
 // writtenArtifact is an artifact as a task file spells it.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
@@ -54,7 +54,7 @@ func formatDetectionTimes(checks []checkDetails) string {
 		if c.Detection.Running != 0 {
 			running = c.Detection.Running.String()
 		}
-		table = append(table, []string{tasks.QualifiedCheckName(c.Process, c.Check), running, c.Detection.Start.String(), "+" + c.Detection.Starved.String()})
+		table = append(table, []string{taskctl.QualifiedCheckName(c.Process, c.Check), running, c.Detection.Start.String(), "+" + c.Detection.Starved.String()})
 	}
 	var comment strings.Builder
 	for line := range strings.Lines(detectionLegend + table.String() + formatBudgets(checks)) {
@@ -74,7 +74,7 @@ func formatBudgets(checks []checkDetails) string {
 		}
 		budget := taskview.FormatLimits(*c.Budget)
 		budgets = append(budgets, budget)
-		list.WriteString("  " + tasks.QualifiedCheckName(c.Process, c.Check) + " gets " + budget + "\n")
+		list.WriteString("  " + taskctl.QualifiedCheckName(c.Process, c.Check) + " gets " + budget + "\n")
 	}
 	switch len(slices.Compact(budgets)) {
 	case 0:

@@ -5,7 +5,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/taskview"
 )
@@ -28,7 +29,7 @@ type graphNode struct {
 type graphOptions struct{ sourceOptions }
 
 // NewGraphCommand returns "dewar graph".
-func NewGraphCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, loader *taskfile.Loader) *cobra.Command {
+func NewGraphCommand(streams *cmdio.IOStreams, finder *taskctl.Finder, loader *taskfile.Loader) *cobra.Command {
 	opts := &graphOptions{sourceOptions{io: streams, finder: finder, loader: loader}}
 	cmd := &cobra.Command{
 		Use:     "graph FILE|TASK",
@@ -53,7 +54,7 @@ func (o *graphOptions) run(arg string) error {
 	if err != nil {
 		return err
 	}
-	if err := tasks.CheckLaunch(v); err != nil {
+	if err := taskctl.CheckLaunch(v); err != nil {
 		return err
 	}
 	states := map[string]string{}

@@ -12,7 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
@@ -20,14 +21,14 @@ import (
 )
 
 type historyOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 
 	json bool
 }
 
 // NewHistoryCommand returns "dewar history".
-func NewHistoryCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewHistoryCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	opts := &historyOptions{io: streams, finder: finder}
 	cmd := &cobra.Command{
 		Use:   "history TASK",
@@ -105,7 +106,7 @@ func (o *historyOptions) readNamed(name string) (views []*taskdir.View, err erro
 		return nil, err
 	}
 	for _, ref := range refs {
-		v, err := tasks.Read(ref.Dir)
+		v, err := taskctl.Read(ref.Dir)
 		if errors.Is(err, fs.ErrNotExist) { // removed since it was listed
 			continue
 		}

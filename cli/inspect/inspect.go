@@ -9,7 +9,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
@@ -32,7 +33,7 @@ type taskDetails struct {
 type inspectOptions struct{ sourceOptions }
 
 // NewInspectCommand returns "dewar inspect".
-func NewInspectCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, loader *taskfile.Loader) *cobra.Command {
+func NewInspectCommand(streams *cmdio.IOStreams, finder *taskctl.Finder, loader *taskfile.Loader) *cobra.Command {
 	opts := &inspectOptions{sourceOptions{io: streams, finder: finder, loader: loader}}
 	cmd := &cobra.Command{
 		Use:   "inspect FILE|TASK",

@@ -7,14 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/supervisor/metrics"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 // NewMetricsCommand returns "dewar metrics".
-func NewMetricsCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewMetricsCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	return &cobra.Command{
 		Use:   "metrics TASK",
 		Short: "Print a task's metrics in Prometheus format",
@@ -38,7 +39,7 @@ from the task directory. To scrape all tasks on a host, use dewar-observer.`,
 }
 
 func fetchMetrics(ctx context.Context, v *taskdir.View) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, tasks.RequestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, taskctl.RequestTimeout)
 	defer cancel()
 	body, err := control.Fetch(ctx, v.Dir, control.PathMetrics, nil)
 	if !errors.Is(err, control.ErrNoSupervisor) {

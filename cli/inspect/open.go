@@ -15,16 +15,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/observer/access"
 )
 
 const defaultObserverPort = "1338"
 
 type openOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 	getenv func(string) string
 
 	printOnly bool
@@ -32,7 +33,7 @@ type openOptions struct {
 }
 
 // NewOpenCommand returns "dewar open".
-func NewOpenCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, getenv func(string) string) *cobra.Command {
+func NewOpenCommand(streams *cmdio.IOStreams, finder *taskctl.Finder, getenv func(string) string) *cobra.Command {
 	opts := &openOptions{io: streams, finder: finder, getenv: getenv}
 	cmd := &cobra.Command{
 		Use:   "open [TASK|KEY]",
@@ -75,7 +76,7 @@ func (o *openOptions) run(ctx context.Context, arg string) error {
 func (o *openOptions) pageURL(ctx context.Context, arg string) (*url.URL, error) {
 	isJobKey := strings.Contains(arg, "/") && !filepath.IsAbs(arg)
 	if o.cluster || isJobKey && o.getenv("DEWAR_OBSERVER") == "" {
-		return (&schedutil.Connection{IO: o.io, Getenv: o.getenv}).WebURL(ctx, arg)
+		return (&jobutil.Connection{IO: o.io, Getenv: o.getenv}).WebURL(ctx, arg)
 	}
 	page, isLocal, err := observerURL(o.getenv)
 	if err != nil {
@@ -85,7 +86,7 @@ func (o *openOptions) pageURL(ctx context.Context, arg string) (*url.URL, error)
 	case arg == "":
 		page.Path = "/"
 	case isJobKey:
-		if _, err := schedutil.ListPattern(arg); err != nil {
+		if _, err := jobutil.ListPattern(arg); err != nil {
 			return nil, err
 		}
 		page.Path = "/"
@@ -109,7 +110,7 @@ func observerURL(getenv func(string) string) (u *url.URL, isLocal bool, err erro
 	if strings.Contains(address, "://") {
 		u, err := url.Parse(address)
 		if err != nil || u.User == nil {
-			return nil, false, cmdutil.UsageError(errors.New(`DEWAR_OBSERVER contains no token; use the URL that "dewar open --print" prints on that host`))
+			return nil, false, cmdio.UsageError(errors.New(`DEWAR_OBSERVER contains no token; use the URL that "dewar open --print" prints on that host`))
 		}
 		return u, false, nil
 	}
@@ -118,7 +119,7 @@ func observerURL(getenv func(string) string) (u *url.URL, isLocal bool, err erro
 	}
 	port, err := strconv.ParseUint(address, 10, 16)
 	if err != nil {
-		return nil, false, cmdutil.UsageError(fmt.Errorf("invalid DEWAR_OBSERVER %q: expected PORT, HOST:PORT or a URL", address))
+		return nil, false, cmdio.UsageError(fmt.Errorf("invalid DEWAR_OBSERVER %q: expected PORT, HOST:PORT or a URL", address))
 	}
 	u, err = access.RequestURL(int(port), getenv)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -16,14 +17,14 @@ import (
 )
 
 type readOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 
 	follow bool
 }
 
 // NewReadCommand returns "dewar read".
-func NewReadCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewReadCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	opts := &readOptions{io: streams, finder: finder}
 	cmd := &cobra.Command{
 		Use:   "read TASK",
@@ -45,9 +46,9 @@ func (o *readOptions) run(ctx context.Context, query string) error {
 		return err
 	}
 	if o.follow {
-		return tasks.WrapPermissionError(dir, o.followJournal(ctx, dir))
+		return taskctl.WrapPermissionError(dir, o.followJournal(ctx, dir))
 	}
-	return tasks.WrapPermissionError(dir, o.printJournal(dir))
+	return taskctl.WrapPermissionError(dir, o.printJournal(dir))
 }
 
 func (o *readOptions) printJournal(dir task.Dir) error {

@@ -11,7 +11,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 	"github.com/dewarhq/dewar/taskdir"
@@ -19,8 +20,8 @@ import (
 
 // sourceOptions holds the options of commands whose argument is either a file or a task.
 type sourceOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 	loader *taskfile.Loader
 
 	taskName string
@@ -43,7 +44,7 @@ func isFile(arg string) bool {
 func (o *sourceOptions) loadFile(path string) (file.Entry, error) {
 	bindings, err := o.bindings.Load()
 	if err != nil {
-		return file.Entry{}, cmdutil.UsageError(err)
+		return file.Entry{}, cmdio.UsageError(err)
 	}
 	f, err := o.loader.Load(path, bindings)
 	if err != nil {
@@ -51,7 +52,7 @@ func (o *sourceOptions) loadFile(path string) (file.Entry, error) {
 	}
 	contents, err := f.Only(o.taskName).Check(bindings)
 	if err != nil {
-		return file.Entry{}, cmdutil.UsageError(err)
+		return file.Entry{}, cmdio.UsageError(err)
 	}
 	return *contents.Entries[0].WithNewValues(), o.bindings.CheckUnused(o.io, contents)
 }
@@ -69,7 +70,7 @@ func (o *sourceOptions) loadTask(arg string) (*taskdir.View, error) {
 		return nil, err
 	}
 	if locations, err := o.finder.Locations(); err == nil && filepath.Base(arg) == arg {
-		return nil, cmdutil.UsageError(fmt.Errorf("no file or task named %s (searched for tasks in %s)", task.Quote(arg), locations))
+		return nil, cmdio.UsageError(fmt.Errorf("no file or task named %s (searched for tasks in %s)", task.Quote(arg), locations))
 	}
-	return nil, cmdutil.UsageError(fmt.Errorf("file %s not found", task.Quote(arg)))
+	return nil, cmdio.UsageError(fmt.Errorf("file %s not found", task.Quote(arg)))
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/cli/tui/tree"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 

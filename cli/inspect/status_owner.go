@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -39,7 +39,7 @@ func (o *statusOptions) scanPort() error {
 		return err
 	}
 	if len(sockets.Listeners[o.port]) == 0 {
-		return cmdutil.UsageError(fmt.Errorf("no process listens on port %d in the host's network", o.port))
+		return cmdio.UsageError(fmt.Errorf("no process listens on port %d in the host's network", o.port))
 	}
 	return o.showOwners(fmt.Sprintf("port %d is in use by ", o.port), sockets.Listeners[o.port]...)
 }
@@ -80,7 +80,7 @@ func (o *statusOptions) showOwners(prefix string, pids ...int) error {
 		}
 	}
 	if len(shown) == 0 {
-		return cmdutil.UsageError(notFound)
+		return cmdio.UsageError(notFound)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"math"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/sandbox/disk"
@@ -38,7 +38,7 @@ func (o *topOptions) printDisk(ctx context.Context, locations taskdir.Locations,
 	}
 	var views []*taskdir.View
 	for _, dir := range dirs {
-		v, err := tasks.ReadAny(dir)
+		v, err := taskctl.ReadAny(dir)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed concurrently
 		}

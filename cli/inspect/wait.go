@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
@@ -24,17 +25,17 @@ type waitResult struct {
 }
 
 type waitOptions struct {
-	io         *cmdutil.IOStreams
-	finder     *tasks.Finder
-	controller *tasks.Controller
+	io         *cmdio.IOStreams
+	finder     *taskctl.Finder
+	controller *taskctl.Controller
 
 	ready   bool
-	timeout cmdutil.Duration
+	timeout cmdio.Duration
 	json    bool
 }
 
 // NewWaitCommand returns "dewar wait".
-func NewWaitCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, controller *tasks.Controller) *cobra.Command {
+func NewWaitCommand(streams *cmdio.IOStreams, finder *taskctl.Finder, controller *taskctl.Controller) *cobra.Command {
 	opts := &waitOptions{io: streams, finder: finder, controller: controller}
 	cmd := &cobra.Command{
 		Use:   "wait TASK...",
@@ -63,7 +64,7 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := tasks.WithTimeout(ctx, o.timeout)
+	ctx, cancel := taskctl.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	wait := o.controller.Wait
 	if o.ready {
@@ -75,35 +76,35 @@ func (o *waitOptions) run(ctx context.Context, queries []string) error {
 	for i, dir := range dirs {
 		wg.Go(func() {
 			if o.ready && o.io.IsStderrTTY() { // cron would mail the output
-				defer tasks.ReportProgress(o.io, dir, tasks.TimeoutAdvice(ctx))()
+				defer taskctl.ReportProgress(o.io, dir, taskctl.TimeoutAdvice(ctx))()
 			}
 			views[i], errs[i] = wait(ctx, dir)
 		})
 	}
 	wg.Wait()
-	code := cmdutil.ExitSuccess
+	code := cmdio.ExitSuccess
 	for i, v := range views {
 		if errs[i] != nil {
 			continue
 		}
-		taskCode := cmdutil.StateExitCode(v.State.State)
+		taskCode := cmdio.StateExitCode(v.State.State)
 		if o.ready {
-			taskCode = tasks.ReadinessExitCode(v)
-			if taskCode != cmdutil.ExitSuccess {
-				tasks.PrintExplanation(o.io, o.finder, v)
+			taskCode = taskctl.ReadinessExitCode(v)
+			if taskCode != cmdio.ExitSuccess {
+				taskctl.PrintExplanation(o.io, o.finder, v)
 			}
 		}
 		code = cmp.Or(code, taskCode)
 		result := waitResult{ID: v.ID, State: v.State.State, Reason: v.State.Reason}
 		if !v.Finished() {
-			result.Ready = new(taskCode == cmdutil.ExitSuccess)
+			result.Ready = new(taskCode == cmdio.ExitSuccess)
 		}
 		errs[i] = o.print(result)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return cmdutil.SilentExit(code)
+	return cmdio.SilentExit(code)
 }
 
 func (o *waitOptions) print(result waitResult) error {

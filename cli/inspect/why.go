@@ -10,7 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/sorting"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
@@ -25,14 +26,14 @@ import (
 const maxExplanations = 10
 
 type whyOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 
 	json bool
 }
 
 // NewWhyCommand returns "dewar why".
-func NewWhyCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewWhyCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	opts := &whyOptions{io: streams, finder: finder}
 	cmd := &cobra.Command{
 		Use:   "why [TASK [PROCESS]]",
@@ -72,7 +73,7 @@ func (o *whyOptions) run(args []string) error {
 	}
 	process := cmdutil.OptionalArg(args, 1)
 	if process != "" {
-		if err := tasks.CheckProcess(v, process); err != nil {
+		if err := taskctl.CheckProcess(v, process); err != nil {
 			return err
 		}
 	}
@@ -135,7 +136,7 @@ func (o *whyOptions) explainTasks(statuses []taskview.Status) (explanations []*w
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for _, s := range statuses {
-		v, err := tasks.ReadAny(task.Dir(s.Directory))
+		v, err := taskctl.ReadAny(task.Dir(s.Directory))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // removed concurrently
 		}

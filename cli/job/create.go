@@ -7,7 +7,8 @@ import (
 
 	"github.com/dewarhq/dewar/cli/clusterdeploy"
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
@@ -15,14 +16,14 @@ import (
 
 // CreateOptions are the options of "dewar job create".
 type CreateOptions struct {
-	schedutil.ChangeOptions
-	Loader *schedutil.JobLoader
+	jobutil.ChangeOptions
+	Loader *jobutil.JobLoader
 	Path   string
 	Keys   []string // empty means all jobs of the file
 }
 
-func newCreateCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
-	opts := &CreateOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), Loader: loader}
+func newCreateCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
+	opts := &CreateOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient), Loader: loader}
 	cmd := &cobra.Command{
 		Use:   "create FILE [KEY...]",
 		Short: "Create jobs from a file",
@@ -40,7 +41,7 @@ is in a crash loop, or if an instance of a batch job has failed.`,
 		},
 	}
 	loader.AddFlags(cmd)
-	opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
+	opts.AddFlags(cmd, jobutil.DefaultWaitTimeout)
 	return cmd
 }
 
@@ -56,19 +57,19 @@ func RunCreate(ctx context.Context, opts *CreateOptions) error {
 	}
 	if len(specs) > 1 {
 		if err := checkCreate(ctx, c, specs); err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 	}
-	var created []schedutil.Target
+	var created []jobutil.Target
 	for _, spec := range specs {
 		done, err := c.CreateJob(ctx, spec)
 		if err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 		if err := opts.PrintChange(done); err != nil {
 			return err
 		}
-		created = append(created, schedutil.Target{Key: client.JobKey(spec), Revision: done.Revision})
+		created = append(created, jobutil.Target{Key: client.JobKey(spec), Revision: done.Revision})
 	}
 	return opts.WaitForJobs(ctx, c, created, jobs.Settled)
 }
@@ -79,7 +80,7 @@ func checkCreate(ctx context.Context, c *client.Client, specs []*task.Job) error
 	for _, spec := range specs {
 		errs = append(errs, c.CheckCreateJob(ctx, spec))
 	}
-	if err := schedutil.JoinDistinct(errs...); err != nil {
+	if err := jobutil.JoinDistinct(errs...); err != nil {
 		return err
 	}
 	var steps []clusterdeploy.QuotaStep

@@ -6,21 +6,22 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // DiffOptions are the options of "dewar job diff".
 type DiffOptions struct {
-	IO     *cmdutil.IOStreams
-	Client schedutil.ClientFunc
-	Loader *schedutil.JobLoader
+	IO     *cmdio.IOStreams
+	Client jobutil.ClientFunc
+	Loader *jobutil.JobLoader
 	Path   string
 	Keys   []string // empty means all jobs of the file
 	JSON   bool
 }
 
-func newDiffCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
+func newDiffCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
 	opts := &DiffOptions{IO: streams, Client: newClient, Loader: loader}
 	cmd := &cobra.Command{
 		Use:   "diff FILE [KEY...]",
@@ -33,7 +34,7 @@ The exit status is 0 if there are no differences, and 1 if there are.`,
 			opts.Path, opts.Keys = args[0], args[1:]
 			differs, err := RunDiff(cmd.Context(), opts)
 			if err == nil && differs {
-				return cmdutil.SilentExit(cmdutil.ExitFailed)
+				return cmdio.SilentExit(cmdio.ExitFailed)
 			}
 			return err
 		},
@@ -58,14 +59,14 @@ func RunDiff(ctx context.Context, opts *DiffOptions) (differs bool, err error) {
 	for _, spec := range specs {
 		diff, err := c.DiffJob(ctx, spec)
 		if err != nil {
-			return false, schedutil.WithExitCode(err)
+			return false, jobutil.WithExitCode(err)
 		}
 		if diff.Warning != "" {
 			opts.IO.Logf("warning: %s", diff.Warning)
 		}
 		keys = append(keys, diff.Job)
 		differs = differs || diff.New || len(diff.Lines) > 0
-		printer := schedutil.Printer{IO: opts.IO, JSON: opts.JSON}
+		printer := jobutil.Printer{IO: opts.IO, JSON: opts.JSON}
 		if err := printer.Print(diff, jobs.Diff(diff)); err != nil {
 			return false, err
 		}

@@ -9,18 +9,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/job/migrate"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/cron"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 )
 
 type importOptions struct {
-	streams *cmdutil.IOStreams
-	client  schedutil.ClientFunc
-	loader  *schedutil.JobLoader
+	streams *cmdio.IOStreams
+	client  jobutil.ClientFunc
+	loader  *jobutil.JobLoader
 
 	keys         []string // empty means all jobs
 	from         string   // URL of Aurora's scheduler
@@ -32,7 +32,7 @@ type importOptions struct {
 	coordinators string // comma-separated
 }
 
-func newImportCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
+func newImportCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
 	opts := &importOptions{streams: streams, client: newClient, loader: loader}
 	cmd := &cobra.Command{
 		Use:   "import --from URL [KEY...]",
@@ -66,12 +66,12 @@ it again to continue.`,
 func runImport(ctx context.Context, opts *importOptions) error {
 	migrator, err := newMigrator(opts)
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	if migrator.To, err = opts.client(); err != nil {
 		return err
 	}
-	ctx, stop := schedutil.NotifyInterrupt(ctx)
+	ctx, stop := jobutil.NotifyInterrupt(ctx)
 	defer stop()
 	im := &importer{importOptions: opts, migrator: migrator}
 	selected, err := im.selectJobs(ctx)
@@ -80,9 +80,9 @@ func runImport(ctx context.Context, opts *importOptions) error {
 	}
 	var errs []error
 	for _, job := range selected {
-		err := schedutil.WithExitCode(im.importJob(ctx, job))
+		err := jobutil.WithExitCode(im.importJob(ctx, job))
 		if _, blocked := errors.AsType[migrate.BlockedError](err); blocked {
-			errs = append(errs, schedutil.FailureErrorf("job %s: %w", job.Key, err))
+			errs = append(errs, jobutil.FailureErrorf("job %s: %w", job.Key, err))
 		} else if err != nil {
 			errs = append(errs, fmt.Errorf("job %s: %w", job.Key, err))
 		}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/cli/job/migrate"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
@@ -32,9 +32,9 @@ func (im *importer) selectJobs(ctx context.Context) ([]*migrate.Job, error) {
 	}
 	var selected []*migrate.Job
 	for _, arg := range im.keys {
-		s, err := schedutil.ParseSelector(arg)
+		s, err := jobutil.ParseSelector(arg)
 		if err != nil || s.Instances != nil {
-			return nil, schedutil.UsageErrorf("invalid job key %s: expected ROLE/ENVIRONMENT/NAME, without instances", task.Quote(arg))
+			return nil, jobutil.UsageErrorf("invalid job key %s: expected ROLE/ENVIRONMENT/NAME, without instances", task.Quote(arg))
 		}
 		found := false
 		for _, job := range all {
@@ -51,7 +51,7 @@ func (im *importer) selectJobs(ctx context.Context) ([]*migrate.Job, error) {
 			continue
 		}
 		if imported, _ := filepath.Glob(filepath.Join(im.dir, s.Pattern+".yaml")); imported == nil || !im.adopt {
-			return nil, schedutil.UsageErrorf("no job in Aurora matches %s", task.Quote(arg))
+			return nil, jobutil.UsageErrorf("no job in Aurora matches %s", task.Quote(arg))
 		}
 		im.streams.Logf("nothing of %s is left in Aurora", arg)
 	}

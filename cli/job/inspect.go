@@ -7,18 +7,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 type inspectOptions struct {
-	streams *cmdutil.IOStreams
-	client  schedutil.ClientFunc
-	loader  *schedutil.JobLoader
+	streams *cmdio.IOStreams
+	client  jobutil.ClientFunc
+	loader  *jobutil.JobLoader
 	args    []string // a file followed by keys, or only keys
 	json    bool
 }
 
-func newInspectCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
+func newInspectCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
 	opts := &inspectOptions{streams: streams, client: newClient, loader: loader}
 	cmd := &cobra.Command{
 		Use:   "inspect FILE [KEY...] | KEY...",
@@ -45,13 +46,13 @@ func runInspect(ctx context.Context, opts *inspectOptions) error {
 		if err != nil {
 			return err
 		}
-		return printConfig(schedutil.JobFile{Jobs: selection.Printable})
+		return printConfig(jobutil.JobFile{Jobs: selection.Printable})
 	}
 	c, err := opts.client()
 	if err != nil {
 		return err
 	}
-	return schedutil.ForEachJob(ctx, c, opts.args, func(t schedutil.Target) error {
+	return jobutil.ForEachJob(ctx, c, opts.args, func(t jobutil.Target) error {
 		config, err := c.JobConfig(ctx, t.Key)
 		if err != nil {
 			return err

@@ -3,23 +3,23 @@ package job
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/cli/logs"
 	"github.com/dewarhq/dewar/cli/remote"
-	"github.com/dewarhq/dewar/cli/schedutil"
 	"github.com/dewarhq/dewar/cli/update"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 // NewCommand returns "dewar job".
-func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "job",
 		Short:   "Manage jobs on a cluster",
 		Example: "  dewar job run jobs.yaml",
-		Long:    "A job is a service, batch job or cron job that the scheduler runs on a cluster.\n\n" + schedutil.KeyHelp,
+		Long:    "A job is a service, batch job or cron job that the scheduler runs on a cluster.\n\n" + jobutil.KeyHelp,
 	}
-	newClient := schedutil.NewGroup(cmd, streams, getenv)
-	loader := schedutil.NewJobLoader(streams, getenv)
+	newClient := jobutil.NewGroup(cmd, streams, getenv)
+	loader := jobutil.NewJobLoader(streams, getenv)
 	cmd.AddCommand(
 		newRunCommand(streams, newClient, loader),
 		newCreateCommand(streams, newClient, loader),

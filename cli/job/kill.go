@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/safefile"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -18,14 +19,14 @@ import (
 )
 
 type killOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	keys   []string
 	reason string
 	now    bool
 }
 
-func newKillCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &killOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
+func newKillCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &killOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient)}
 	cmd := &cobra.Command{
 		Use:     "stop KEY[/INSTANCES]...",
 		Aliases: []string{"kill"},
@@ -49,21 +50,21 @@ leaves the schedule in place.`,
 				opts.Confirm.Patterns = true
 			}
 			err := runKill(cmd.Context(), opts)
-			if cmdutil.ExitCode(err) == cmdutil.ExitUsage {
+			if cmdio.ExitCode(err) == cmdio.ExitUsage {
 				return withKeysOfFile(err, args[0])
 			}
 			return err
 		},
 	}
 	cmd.Flags().BoolVar(&opts.now, "now", false, "kill at once, also tasks that are already stopping")
-	schedutil.AddReasonFlag(cmd, &opts.reason)
+	jobutil.AddReasonFlag(cmd, &opts.reason)
 	opts.Confirm.AddFlag(cmd, "kill")
-	opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
+	opts.AddFlags(cmd, jobutil.DefaultWaitTimeout)
 	return cmd
 }
 
 func runKill(ctx context.Context, opts *killOptions) error {
-	return opts.ChangeJobs(ctx, opts.keys, jobs.Terminated, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	return opts.ChangeJobs(ctx, opts.keys, jobs.Terminated, func(c *client.Client, t jobutil.Target) (*v1.Done, error) {
 		return c.KillJob(ctx, t.Key, v1.Kill{Instances: t.Instances, Reason: opts.reason, Now: opts.now})
 	})
 }

@@ -9,15 +9,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/sorting"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-func newListCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newListCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:     "list [KEY]",
 		Aliases: []string{"ls"},
 		Short:   "List jobs",
@@ -27,14 +28,14 @@ first. "dewar job ls" is the same command.`,
 	}, streams, newClient, runList)
 }
 
-func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runList(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
 	}
 	var pattern string
 	if len(opts.Args) == 1 {
-		if pattern, err = schedutil.ListPattern(opts.Args[0]); err != nil {
+		if pattern, err = jobutil.ListPattern(opts.Args[0]); err != nil {
 			return err
 		}
 	}
@@ -56,7 +57,7 @@ func runList(ctx context.Context, opts *schedutil.QueryOptions) error {
 	if opts.IO.IsStdoutTTY() {
 		sorting.Stable(list, func(a, b v1.Job) int { return b.Severity - a.Severity })
 	}
-	causes := schedutil.CapacityCauses(ctx, c, list)
+	causes := jobutil.CapacityCauses(ctx, c, list)
 	for i, job := range list {
 		list[i].Cause = cmp.Or(causes[job.Key], job.Cause)
 	}

@@ -7,20 +7,21 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
 // OpenOptions are the options of "dewar job open".
 type OpenOptions struct {
-	IO     *cmdutil.IOStreams
-	Client schedutil.ClientFunc
-	Loader *schedutil.JobLoader
+	IO     *cmdio.IOStreams
+	Client jobutil.ClientFunc
+	Loader *jobutil.JobLoader
 	Getenv func(string) string
 	Arg    string // a file or a job key
 }
 
-func newOpenCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader, getenv func(string) string) *cobra.Command {
+func newOpenCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader, getenv func(string) string) *cobra.Command {
 	opts := &OpenOptions{IO: streams, Client: newClient, Loader: loader, Getenv: getenv}
 	return &cobra.Command{
 		Use:   "open FILE|KEY",
@@ -51,7 +52,7 @@ func RunOpen(ctx context.Context, opts *OpenOptions) error {
 		return err
 	}
 	browser := cmdutil.FindBrowser(opts.IO, opts.Getenv)
-	return schedutil.ForEachJob(ctx, c, keys, func(t schedutil.Target) error {
+	return jobutil.ForEachJob(ctx, c, keys, func(t jobutil.Target) error {
 		address := c.URLs[0] + client.JobPath(t.Key)
 		if browser != "" {
 			return exec.CommandContext(ctx, browser, address).Run()

@@ -3,7 +3,7 @@ package job
 import (
 	"context"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -12,7 +12,7 @@ import (
 
 // explainAllJobs explains the instances that have a problem, and the updates that "job list" flags.
 // Instances that were stopped, have succeeded or wait for their schedule have none.
-func explainAllJobs(ctx context.Context, opts *schedutil.QueryOptions) error {
+func explainAllJobs(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err

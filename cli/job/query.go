@@ -9,14 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
-func newStatusCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newStatusCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "status [KEY[/INSTANCES]...]",
 		Short: "Show the status of jobs and their instances",
 		Long:  "Show the status of jobs and their instances. Without KEY, show one line for each job.",
@@ -24,11 +25,11 @@ func newStatusCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc
 }
 
 // RunStatus prints the status of the selected jobs, or the list of jobs if none is selected.
-func RunStatus(ctx context.Context, opts *schedutil.QueryOptions) error {
+func RunStatus(ctx context.Context, opts *jobutil.QueryOptions) error {
 	if len(opts.Args) == 0 {
 		return runList(ctx, opts)
 	}
-	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
+	return opts.ForEachJob(ctx, func(c *client.Client, t jobutil.Target) error {
 		status, err := c.JobStatus(ctx, t.Key)
 		if err != nil {
 			return err
@@ -42,21 +43,21 @@ func RunStatus(ctx context.Context, opts *schedutil.QueryOptions) error {
 			return opts.IO.PrintJSON(status)
 		}
 		if status.OlderRunning > 0 {
-			status.Cause = cmp.Or(schedutil.CapacityCauses(ctx, c, []v1.Job{status.Job})[t.Key], status.Cause)
+			status.Cause = cmp.Or(jobutil.CapacityCauses(ctx, c, []v1.Job{status.Job})[t.Key], status.Cause)
 		}
 		return opts.Print(status, jobs.Status(status, time.Now(), t.Instances...))
 	})
 }
 
-func newHistoryCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newHistoryCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "history KEY[/INSTANCES]...",
 		Short: "Show the task history of jobs, newest first",
 		Args:  cmdutil.MinArgs(1, "at least one KEY"),
 	}, streams, newClient, runHistory)
 }
 
-func runHistory(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runHistory(ctx context.Context, opts *jobutil.QueryOptions) error {
 	return forEachInstance(ctx, opts, func(c *client.Client, key string, instance int) error {
 		tasks, err := c.JobHistory(ctx, key, instance)
 		if err != nil {
@@ -66,8 +67,8 @@ func runHistory(ctx context.Context, opts *schedutil.QueryOptions) error {
 	})
 }
 
-func newWhyCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newWhyCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "why [KEY[/INSTANCES]...]",
 		Short: "Explain why instances are not ready",
 		Long: `Explain why instances of a job are not ready. For a failing instance, the output starts
@@ -81,7 +82,7 @@ problems of all jobs, except stopped or successful instances.`,
 	}, streams, newClient, runWhy)
 }
 
-func runWhy(ctx context.Context, opts *schedutil.QueryOptions) error {
+func runWhy(ctx context.Context, opts *jobutil.QueryOptions) error {
 	if len(opts.Args) == 0 {
 		return explainAllJobs(ctx, opts)
 	}
@@ -93,7 +94,7 @@ func runWhy(ctx context.Context, opts *schedutil.QueryOptions) error {
 		report := jobs.Why(why)
 		isUpdateFailure := func(cause v1.Cause) bool { return cause.Code == v1.CauseUpdateFailed }
 		if !opts.JSON && slices.ContainsFunc(why.Details, isUpdateFailure) {
-			report += schedutil.QuoteFailedUpdate(ctx, c, key, instance)
+			report += jobutil.QuoteFailedUpdate(ctx, c, key, instance)
 		}
 		return opts.Print(why, report)
 	})
@@ -101,8 +102,8 @@ func runWhy(ctx context.Context, opts *schedutil.QueryOptions) error {
 
 // forEachInstance calls fn for each selected instance, or once with client.AllInstances for a job
 // that is selected as a whole.
-func forEachInstance(ctx context.Context, opts *schedutil.QueryOptions, fn func(c *client.Client, key string, instance int) error) error {
-	return opts.ForEachJob(ctx, func(c *client.Client, t schedutil.Target) error {
+func forEachInstance(ctx context.Context, opts *jobutil.QueryOptions, fn func(c *client.Client, key string, instance int) error) error {
+	return opts.ForEachJob(ctx, func(c *client.Client, t jobutil.Target) error {
 		if len(t.Instances) == 0 {
 			return fn(c, t.Key, client.AllInstances)
 		}

@@ -6,19 +6,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
 type removeOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	keys   []string
 	reason string
 }
 
-func newRemoveCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &removeOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
+func newRemoveCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &removeOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient)}
 	cmd := &cobra.Command{
 		Use:   "rm KEY...",
 		Short: "Remove stopped jobs",
@@ -33,7 +34,7 @@ reference/scheduler/jobs.md in the manual.`,
 			return runRemove(cmd.Context(), opts)
 		},
 	}
-	schedutil.AddReasonFlag(cmd, &opts.reason)
+	jobutil.AddReasonFlag(cmd, &opts.reason)
 	opts.Confirm.AddFlag(cmd, "remove")
 	cmdutil.AddJSONFlag(cmd, &opts.JSON)
 	return cmd
@@ -48,7 +49,7 @@ func runRemove(ctx context.Context, opts *removeOptions) error {
 	if err != nil {
 		return err
 	}
-	_, err = opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	_, err = opts.ChangeTargets(c, targets, func(c *client.Client, t jobutil.Target) (*v1.Done, error) {
 		return c.RemoveJob(ctx, t.Key, opts.reason)
 	})
 	return err

@@ -8,18 +8,19 @@ import (
 
 	"github.com/dewarhq/dewar/cli/clusterdeploy"
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 type runOptions struct {
 	clusterdeploy.Options
-	loader *schedutil.JobLoader
+	loader *jobutil.JobLoader
 	keys   []string // empty means all jobs of the file
 }
 
-func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
+func newRunCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
 	opts := &runOptions{loader: loader}
-	opts.Options = clusterdeploy.Options{Printer: schedutil.Printer{IO: streams}, NewClient: newClient, Load: opts.loadJobs}
+	opts.Options = clusterdeploy.Options{Printer: jobutil.Printer{IO: streams}, NewClient: newClient, Load: opts.loadJobs}
 	cmd := &cobra.Command{
 		Use:        "run FILE [KEY...]",
 		SuggestFor: []string{"apply", "deploy", "submit", "up"},
@@ -55,7 +56,7 @@ earlier attempts.`,
 		},
 	}
 	loader.AddFlags(cmd)
-	schedutil.AddReasonFlag(cmd, &opts.Reason)
+	jobutil.AddReasonFlag(cmd, &opts.Reason)
 	cmdutil.AddJSONFlag(cmd, &opts.JSON)
 	cmd.Flags().BoolVar(&opts.DryRun, "dry-run", false, "print the differences and the steps, and change nothing")
 	cmd.Flags().BoolVar(&opts.Atomic, "atomic", false, "after a failure, undo the changes to services and cron jobs")
@@ -66,7 +67,7 @@ earlier attempts.`,
 }
 
 // loadJobs reads the selected jobs, and resolves the tags of their images.
-func (o *runOptions) loadJobs(ctx context.Context) (schedutil.Selection, error) {
+func (o *runOptions) loadJobs(ctx context.Context) (jobutil.Selection, error) {
 	selection, err := o.loader.Select(o.Path, o.keys)
 	if err != nil {
 		return selection, err
@@ -75,7 +76,7 @@ func (o *runOptions) loadJobs(ctx context.Context) (schedutil.Selection, error) 
 }
 
 func (o *runOptions) run(ctx context.Context) error {
-	ctx, stop := schedutil.NotifyInterrupt(ctx)
+	ctx, stop := jobutil.NotifyInterrupt(ctx)
 	defer stop()
 	result, err := clusterdeploy.Run(ctx, o.Options)
 	switch {
@@ -106,7 +107,7 @@ type runResult struct {
 
 // printJSON prints the result of a deployment that has ended with err, and returns its exit status.
 func (o *runOptions) printJSON(result clusterdeploy.Result, err error) error {
-	line := runResult{ExitStatus: cmdutil.ExitCode(err), Jobs: result.Jobs}
+	line := runResult{ExitStatus: cmdio.ExitCode(err), Jobs: result.Jobs}
 	if err != nil {
 		line.Error = strings.TrimSuffix(err.Error()+"\n"+result.Log, "\n")
 		o.printLog(result)

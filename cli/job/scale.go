@@ -10,7 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -18,14 +19,14 @@ import (
 )
 
 type scaleOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	key       string
 	instances int
 	force     bool
 }
 
-func newScaleCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &scaleOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
+func newScaleCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &scaleOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient)}
 	cmd := &cobra.Command{
 		Use:   "scale KEY COUNT",
 		Short: "Change the number of instances of a job",
@@ -41,7 +42,7 @@ because scaling it back would start it.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			count, err := strconv.ParseUint(args[1], 10, 31)
 			if err != nil {
-				return schedutil.UsageErrorf("invalid instance count %s: expected the total number, without a sign (example: 3)", task.Quote(args[1]))
+				return jobutil.UsageErrorf("invalid instance count %s: expected the total number, without a sign (example: 3)", task.Quote(args[1]))
 			}
 			opts.key = args[0]
 			opts.instances = int(count)
@@ -50,7 +51,7 @@ because scaling it back would start it.`,
 	}
 	cmd.Flags().BoolVar(&opts.force, "force", false, "scale even if no remaining instance runs or serves")
 	opts.Confirm.AddFlag(cmd, "scale down")
-	opts.AddFlags(cmd, schedutil.DefaultWaitTimeout)
+	opts.AddFlags(cmd, jobutil.DefaultWaitTimeout)
 	return cmd
 }
 
@@ -59,21 +60,21 @@ func runScale(ctx context.Context, opts *scaleOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, schedutil.HasExpiredTasks, "scaled")
+	targets, err := resolveWholeJobs(ctx, c, []string{opts.key}, jobutil.HasExpiredTasks, "scaled")
 	if err != nil {
 		return err
 	}
 	if targets[0].Short {
 		status, err := c.JobStatus(ctx, targets[0].Key)
 		if err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 		if opts.instances >= status.Instances { // nothing is stopped
 			opts.Confirm.Yes = true
 		}
 	}
 	awaited := map[string][]int{}
-	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t jobutil.Target) (*v1.Done, error) {
 		status, err := c.JobStatus(ctx, t.Key)
 		if err != nil {
 			return nil, err
@@ -87,7 +88,7 @@ func runScale(ctx context.Context, opts *scaleOptions) error {
 	for i, t := range changed {
 		changed[i].Instances = awaited[t.Key]
 	}
-	changed = slices.DeleteFunc(changed, func(t schedutil.Target) bool { return len(t.Instances) == 0 })
+	changed = slices.DeleteFunc(changed, func(t jobutil.Target) bool { return len(t.Instances) == 0 })
 	return errors.Join(err, opts.WaitForJobs(ctx, c, changed, jobs.Settled))
 }
 
@@ -105,9 +106,9 @@ func (o *scaleOptions) scale(ctx context.Context, c *client.Client, status *v1.J
 	const remedy = `run "dewar job start %[1]s" first, or pass --force to change only the count`
 	switch {
 	case o.instances == 0:
-		return nil, schedutil.ConflictErrorf("job %s is stopped, and scaling it back from 0 would start it; "+remedy, status.Key)
+		return nil, jobutil.ConflictErrorf("job %s is stopped, and scaling it back from 0 would start it; "+remedy, status.Key)
 	case o.Wait:
-		return nil, schedutil.ConflictErrorf("nothing of job %s would run, because scaling does not start stopped instances; "+remedy, status.Key)
+		return nil, jobutil.ConflictErrorf("nothing of job %s would run, because scaling does not start stopped instances; "+remedy, status.Key)
 	}
 	done, err := c.ScaleJob(ctx, status.Key, o.instances)
 	if err == nil {
@@ -126,13 +127,13 @@ func instancesNotStopped(status *v1.JobStatus, size int) (found []int) {
 	return found
 }
 
-// resolveWholeJobs is schedutil.ResolveForChangeSkipping for a command that cannot apply to
+// resolveWholeJobs is jobutil.ResolveForChangeSkipping for a command that cannot apply to
 // individual instances. participle names the command's effect in the error.
-func resolveWholeJobs(ctx context.Context, c *client.Client, args []string, skip schedutil.SkipFunc, participle string) ([]schedutil.Target, error) {
-	targets, err := schedutil.ResolveForChangeSkipping(ctx, c, args, skip)
+func resolveWholeJobs(ctx context.Context, c *client.Client, args []string, skip jobutil.SkipFunc, participle string) ([]jobutil.Target, error) {
+	targets, err := jobutil.ResolveForChangeSkipping(ctx, c, args, skip)
 	for _, t := range targets {
 		if len(t.Instances) > 0 {
-			return nil, schedutil.UsageErrorf("%s selects instances, but only a whole job can be %s; use %s", task.Quote(t.String()), participle, t.Key)
+			return nil, jobutil.UsageErrorf("%s selects instances, but only a whole job can be %s; use %s", task.Quote(t.String()), participle, t.Key)
 		}
 	}
 	return targets, err

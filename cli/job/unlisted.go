@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 
 // printUnlistedJobs names the active jobs that are not in a file, but share their role and
 // environment with one of its jobs. It is only a notice, so a failure does not fail the command.
-func printUnlistedJobs(ctx context.Context, streams *cmdutil.IOStreams, c *client.Client, fileKeys []string) {
+func printUnlistedJobs(ctx context.Context, streams *cmdio.IOStreams, c *client.Client, fileKeys []string) {
 	var patterns, unlisted []string
 	for _, key := range fileKeys {
 		patterns = append(patterns, path.Dir(key)+"/*")

@@ -7,7 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"
@@ -15,15 +16,15 @@ import (
 
 // UpdateOptions are the options of "dewar job update".
 type UpdateOptions struct {
-	schedutil.ChangeOptions
-	Loader *schedutil.JobLoader
+	jobutil.ChangeOptions
+	Loader *jobutil.JobLoader
 	Path   string
 	Keys   []string // may select instances; empty means all jobs of the file
 	Reason string
 }
 
-func newUpdateCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, loader *schedutil.JobLoader) *cobra.Command {
-	opts := &UpdateOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), Loader: loader}
+func newUpdateCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, loader *jobutil.JobLoader) *cobra.Command {
+	opts := &UpdateOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient), Loader: loader}
 	cmd := &cobra.Command{
 		Use:   "update FILE [KEY[/INSTANCES]...]",
 		Short: "Start a rolling update from a file",
@@ -42,7 +43,7 @@ If no task is replaced and the job is not known to work, it waits as "job create
 		},
 	}
 	loader.AddFlags(cmd)
-	schedutil.AddReasonFlag(cmd, &opts.Reason)
+	jobutil.AddReasonFlag(cmd, &opts.Reason)
 	opts.AddFlags(cmd, 0)
 	return cmd
 }
@@ -59,7 +60,7 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	}
 	for _, spec := range specs {
 		if len(specs) > 1 && !spec.Service && spec.CronSchedule == "" {
-			return schedutil.UsageErrorf("job %s is a batch job and cannot be updated; use \"dewar job run\", or list the keys of the other jobs after the file name", client.JobKey(spec))
+			return jobutil.UsageErrorf("job %s is a batch job and cannot be updated; use \"dewar job run\", or list the keys of the other jobs after the file name", client.JobKey(spec))
 		}
 	}
 	c, err := opts.Client()
@@ -68,14 +69,14 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 	}
 	warned, err := warnBeforeUpdate(ctx, c, opts.IO, specs, instances)
 	if err != nil {
-		return schedutil.WithExitCode(err)
+		return jobutil.WithExitCode(err)
 	}
 	var responses []*v1.Done
 	for _, spec := range specs {
 		key := client.JobKey(spec)
 		done, err := c.UpdateJob(ctx, spec, client.UpdateOptions{Instances: instances[key], Reason: opts.Reason})
 		if err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 		if err := opts.PrintWarnedChange(done, warned[key]); err != nil {
 			return err
@@ -87,7 +88,7 @@ func RunUpdate(ctx context.Context, opts *UpdateOptions) error {
 
 // warnBeforeUpdate prints the scheduler's warning for each job, and returns the warnings by job key.
 // It omits an update of selected instances, which undoes no manual scale; the response has its warnings.
-func warnBeforeUpdate(ctx context.Context, c *client.Client, streams *cmdutil.IOStreams, specs []*task.Job, instances map[string][]int) (map[string]string, error) {
+func warnBeforeUpdate(ctx context.Context, c *client.Client, streams *cmdio.IOStreams, specs []*task.Job, instances map[string][]int) (map[string]string, error) {
 	warnings := map[string]string{}
 	for _, spec := range specs {
 		key := client.JobKey(spec)

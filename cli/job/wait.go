@@ -6,18 +6,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 type waitOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	keys  []string
 	ready bool
 }
 
-func newWaitCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &waitOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient)}
+func newWaitCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &waitOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient)}
 	opts.Wait = true
 	cmd := &cobra.Command{
 		Use:   "wait KEY[/INSTANCES]...",
@@ -46,18 +47,18 @@ func runWait(ctx context.Context, opts *waitOptions) error {
 	if err != nil {
 		return err
 	}
-	skip := schedutil.HasExpiredTasks // the tasks of a job at 0 may still be stopping
+	skip := jobutil.HasExpiredTasks // the tasks of a job at 0 may still be stopping
 	if opts.ready {
-		skip = schedutil.HasNoTasks
+		skip = jobutil.HasNoTasks
 	}
-	targets, err := schedutil.ResolveSkipping(ctx, c, opts.keys, skip)
+	targets, err := jobutil.ResolveSkipping(ctx, c, opts.keys, skip)
 	if err != nil {
 		return err
 	}
 	for _, t := range targets { // report a missing job or instance before waiting for the others
 		status, err := c.JobStatus(ctx, t.Key)
 		if err != nil {
-			return schedutil.WithExitCode(err)
+			return jobutil.WithExitCode(err)
 		}
 		if _, err := t.Filter(status.Each); err != nil {
 			return err

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -104,6 +104,6 @@ func appendJSONString(b []byte, s string) []byte {
 
 // encodeJSON returns what IOStreams.PrintJSON prints for a line or a string.
 func encodeJSON(v any) string {
-	encoded, _ := cmdutil.EncodeJSON(v) // these types can be encoded
+	encoded, _ := cmdio.EncodeJSON(v) // these types can be encoded
 	return encoded
 }

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -20,7 +20,7 @@ func TestJSONLinesEqualPrintJSON(t *testing.T) {
 	times := rapid.SampledFrom([]time.Time{{}, at.UTC(), at.In(time.FixedZone("", 3600)), at.Add(time.Second)})
 	rapid.Check(t, func(t *rapid.T) {
 		var got, want strings.Builder
-		p := NewPrinter(&cmdutil.IOStreams{Out: &got})
+		p := NewPrinter(&cmdio.IOStreams{Out: &got})
 		p.json = true
 		for range 5 {
 			p.task = texts.Draw(t, "task")

@@ -13,14 +13,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 type logsOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 
 	lineOptions
 	runNumber int
@@ -29,7 +30,7 @@ type logsOptions struct {
 }
 
 // NewLogsCommand returns "dewar logs".
-func NewLogsCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewLogsCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	opts := &logsOptions{io: streams, finder: finder}
 	cmd := &cobra.Command{
 		Use:   "logs TASK [PROCESS...]",
@@ -65,14 +66,14 @@ func (o *logsOptions) run(ctx context.Context, query string, processes []string)
 	}
 	var errs []error
 	for _, process := range processes {
-		errs = append(errs, tasks.CheckProcess(v, process))
+		errs = append(errs, taskctl.CheckProcess(v, process))
 	}
 	selection, err := o.selection(o.io)
 	if o.cmd.Flags().Changed("run") {
 		errs = append(errs, o.selectRun(v, processes, &selection))
 	}
 	if err := errors.Join(append(errs, err)...); err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	selection.Processes = processes
 	printer := o.newPrinter(o.io)
@@ -177,7 +178,7 @@ func wrapReadError(dir task.Dir, err error) error {
 	_, isPathError := errors.AsType[*os.PathError](err)
 	_, isErrno := errors.AsType[syscall.Errno](err)
 	if err == nil || isPathError || isErrno {
-		return tasks.WrapPermissionError(dir, err)
+		return taskctl.WrapPermissionError(dir, err)
 	}
-	return cmdutil.UsageError(err)
+	return cmdio.UsageError(err)
 }

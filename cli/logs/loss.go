@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 // lossReporter keeps a command that prints logs from succeeding if output is missing.
 type lossReporter struct {
-	io   *cmdutil.IOStreams
+	io   *cmdio.IOStreams
 	lost bool
 }
 

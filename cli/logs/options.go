@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -43,7 +44,7 @@ func (o *lineOptions) addFlags(cmd *cobra.Command, followUsage string) {
 }
 
 // selection validates the flags and returns what they select.
-func (o *lineOptions) selection(streams *cmdutil.IOStreams) (taskdir.LinesOptions, error) {
+func (o *lineOptions) selection(streams *cmdio.IOStreams) (taskdir.LinesOptions, error) {
 	selection := taskdir.LinesOptions{Follow: o.follow}
 	var errs []error
 	if o.cmd.Flags().Changed("lines") {
@@ -68,7 +69,7 @@ func (o *lineOptions) selection(streams *cmdutil.IOStreams) (taskdir.LinesOption
 	return selection, errors.Join(append(errs, err)...)
 }
 
-func (o *lineOptions) newPrinter(streams *cmdutil.IOStreams) *Printer {
+func (o *lineOptions) newPrinter(streams *cmdio.IOStreams) *Printer {
 	printer := NewPrinter(streams)
 	printer.timestamps = o.timestamps
 	printer.json = o.json

@@ -9,14 +9,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
 type tailOptions struct {
-	io     *cmdutil.IOStreams
-	finder *tasks.Finder
+	io     *cmdio.IOStreams
+	finder *taskctl.Finder
 
 	follow    bool
 	stderr    bool
@@ -26,7 +27,7 @@ type tailOptions struct {
 }
 
 // NewTailCommand returns "dewar tail".
-func NewTailCommand(streams *cmdutil.IOStreams, finder *tasks.Finder) *cobra.Command {
+func NewTailCommand(streams *cmdio.IOStreams, finder *taskctl.Finder) *cobra.Command {
 	opts := &tailOptions{io: streams, finder: finder}
 	var runNumber, lines int
 	cmd := &cobra.Command{
@@ -42,7 +43,7 @@ format of "dewar logs".`,
 		Args: cmdutil.RangeArgs(1, 2, "TASK [PROCESS]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if lines < 0 {
-				return cmdutil.UsageError(errNegativeLines)
+				return cmdio.UsageError(errNegativeLines)
 			}
 			if cmd.Flags().Changed("run") {
 				opts.runNumber = &runNumber
@@ -78,7 +79,7 @@ func (o *tailOptions) run(ctx context.Context, args []string) error {
 
 func (o *tailOptions) tailAll(ctx context.Context, dir task.Dir) error {
 	if o.runNumber != nil {
-		return cmdutil.UsageError(errRunWithoutProcess)
+		return cmdio.UsageError(errRunWithoutProcess)
 	}
 	selection := taskdir.LinesOptions{Follow: o.follow, Last: o.lines}
 	if o.stderr {

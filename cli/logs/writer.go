@@ -9,7 +9,7 @@ import (
 
 	"github.com/charmbracelet/x/ansi"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -32,7 +32,7 @@ func cutLine(data []byte) (line, rest []byte, ok bool) {
 
 // jsonWriter prints each line written to it as JSON.
 type jsonWriter struct {
-	io      *cmdutil.IOStreams
+	io      *cmdio.IOStreams
 	line    jsonLine // without its text
 	encoder lineEncoder[jsonLine]
 	encoded []byte // a reusable buffer

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/taskdir"
 )
 
@@ -28,7 +28,7 @@ func TestOutputWithoutNewlineIsNotBuffered(t *testing.T) {
 	}
 
 	var out bytes.Buffer
-	jsonOut := &jsonWriter{io: &cmdutil.IOStreams{Out: &out}}
+	jsonOut := &jsonWriter{io: &cmdio.IOStreams{Out: &out}}
 	write(jsonOut)
 	printed := ""
 	for line := range bytes.Lines(out.Bytes()) {

@@ -6,14 +6,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
 // NewCommand returns "dewar quota".
-func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "quota",
 		Short:   "Manage resource quotas",
@@ -23,13 +24,13 @@ reservations of its jobs with storage. A job that would exceed the quota is reje
 The quota of the role '*' applies to every role that has none of its own.
 UNCOUNTED is what the role's other tasks use, which no quota limits.`,
 	}
-	newClient := schedutil.NewGroup(cmd, streams, getenv)
+	newClient := jobutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(newGetCommand(streams, newClient), newSetCommand(streams, newClient))
 	return cmd
 }
 
-func newGetCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	return schedutil.NewQueryCommand(&cobra.Command{
+func newGetCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	return jobutil.NewQueryCommand(&cobra.Command{
 		Use:   "get [ROLE]",
 		Short: "Show quotas and their usage",
 		Args:  cmdutil.RangeArgs(0, 1, "at most one ROLE"),
@@ -37,7 +38,7 @@ func newGetCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *
 }
 
 // RunGet prints the quota of the role in opts.Args, or all quotas if there is no argument.
-func RunGet(ctx context.Context, opts *schedutil.QueryOptions) error {
+func RunGet(ctx context.Context, opts *jobutil.QueryOptions) error {
 	c, err := opts.Client()
 	if err != nil {
 		return err
@@ -54,15 +55,15 @@ func RunGet(ctx context.Context, opts *schedutil.QueryOptions) error {
 }
 
 type setOptions struct {
-	schedutil.Printer
-	client    schedutil.ClientFunc
+	jobutil.Printer
+	client    jobutil.ClientFunc
 	role      string
 	limits    v1.Resources
 	unlimited bool
 }
 
-func newSetCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
-	opts := &setOptions{Printer: schedutil.Printer{IO: streams}, client: newClient}
+func newSetCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
+	opts := &setOptions{Printer: jobutil.Printer{IO: streams}, client: newClient}
 	cmd := &cobra.Command{
 		Use:   "set ROLE",
 		Short: "Set the quota of a role",
@@ -102,14 +103,14 @@ func parseLimit(flag, value string) (*int64, error) {
 	}
 	size, err := task.ParseSize(value)
 	if err != nil {
-		return nil, schedutil.UsageErrorf("--%s: %w", flag, err)
+		return nil, jobutil.UsageErrorf("--%s: %w", flag, err)
 	}
 	return new(int64(size)), nil
 }
 
 func runSet(ctx context.Context, opts *setOptions) error {
 	if opts.unlimited != (opts.limits == v1.Resources{}) {
-		return schedutil.UsageErrorf("specify either limits (example: --cpu 40 --ram 256GB) or --unlimited")
+		return jobutil.UsageErrorf("specify either limits (example: --cpu 40 --ram 256GB) or --unlimited")
 	}
 	c, err := opts.client()
 	if err != nil {
@@ -117,7 +118,7 @@ func runSet(ctx context.Context, opts *setOptions) error {
 	}
 	quota, err := c.SetQuota(ctx, opts.role, opts.limits)
 	if err != nil {
-		return schedutil.WithExitCode(err)
+		return jobutil.WithExitCode(err)
 	}
 	return opts.Print(quota, jobs.Quotas([]v1.Quota{*quota}))
 }

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"syscall"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/mesos/localctl"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
@@ -60,7 +60,7 @@ func (o *Options) runDirect(ctx context.Context, t *v1.Task, program string, arg
 	}
 	user, err := sandbox.ResolveUser(name, nil)
 	if err != nil {
-		return schedutil.UsageErrorf("%w", err)
+		return jobutil.UsageErrorf("%w", err)
 	}
 	if user.UID != os.Geteuid() {
 		credential := &syscall.Credential{Uid: uint32(user.UID), Gid: uint32(user.GID)}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -23,11 +23,11 @@ type execOptions struct {
 
 	isNew       bool
 	interactive bool
-	timeout     cmdutil.Duration
+	timeout     cmdio.Duration
 }
 
 // NewExecCommand returns "dewar job exec".
-func NewExecCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func NewExecCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &execOptions{Options: Options{IO: streams, Client: newClient}}
 	cmd := &cobra.Command{
 		Use:   "exec (KEY/INSTANCE | --new KEY) -- CMD...",
@@ -62,11 +62,11 @@ Exit status: as for "dewar exec"; 255 if ssh fails, and 1 if sudo denies access.
 			opts.key, opts.command = args[0], args[1:]
 			switch {
 			case opts.isNew && opts.DryRun:
-				return schedutil.UsageErrorf("--dry-run cannot be combined with --new")
+				return jobutil.UsageErrorf("--dry-run cannot be combined with --new")
 			case opts.isNew:
 				return opts.runNew(cmd.Context())
 			case opts.timeout != 0:
-				return schedutil.UsageErrorf("--timeout requires --new")
+				return jobutil.UsageErrorf("--timeout requires --new")
 			}
 			return runExec(cmd.Context(), opts)
 		},

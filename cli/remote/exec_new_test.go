@@ -3,7 +3,7 @@ package remote
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -13,7 +13,7 @@ func TestTaskErrorRewordsMessage(t *testing.T) {
 		want    = "the command has no exit status: its task is FAILED: " + summary
 	)
 	err := taskError(&v1.Task{Status: v1.TaskFailed, Message: summary + "\n\nMEMORY STATISTICS: \ncache 0\nrss 4096\n"})
-	if status := cmdutil.ExitCode(err); err.Error() != want || status != cmdutil.ExitSystem {
-		t.Errorf("got %q and exit status %d, want %q and %d", err, status, want, cmdutil.ExitSystem)
+	if status := cmdio.ExitCode(err); err.Error() != want || status != cmdio.ExitSystem {
+		t.Errorf("got %q and exit status %d, want %q and %d", err, status, want, cmdio.ExitSystem)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 // withPrefix returns options whose stdout and stderr both go to stdout, with a prefix before each
@@ -12,7 +12,7 @@ import (
 func (o *Options) withPrefix(prefix string) *Options {
 	w := &prefixWriter{out: o.IO.Out, prefix: prefix}
 	prefixed := *o
-	prefixed.IO = &cmdutil.IOStreams{Out: w, ErrOut: w}
+	prefixed.IO = &cmdio.IOStreams{Out: w, ErrOut: w}
 	return &prefixed
 }
 

@@ -12,33 +12,33 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/mesos/localctl"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
 
 // NewCommand returns "dewar task".
-func NewCommand(streams *cmdutil.IOStreams, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "task",
 		Short:   "Access the sandboxes of a cluster's tasks over SSH",
 		Example: "  dewar task ssh www/prod/web/0",
 		Long: "Open a shell, run a command or copy files in the sandbox of a job's instance, using SSH.\n" +
-			"On a \"dewar local\" cluster, the commands run directly instead.\n\n" + schedutil.KeyHelp,
+			"On a \"dewar local\" cluster, the commands run directly instead.\n\n" + jobutil.KeyHelp,
 	}
-	newClient := schedutil.NewGroup(cmd, streams, getenv)
+	newClient := jobutil.NewGroup(cmd, streams, getenv)
 	cmd.AddCommand(newSSHCommand(streams, newClient), newRunCommand(streams, newClient), newSCPCommand(streams, newClient))
 	return cmd
 }
 
 // Options are the options shared by the commands that use ssh or scp.
 type Options struct {
-	IO     *cmdutil.IOStreams
-	Client schedutil.ClientFunc
+	IO     *cmdio.IOStreams
+	Client jobutil.ClientFunc
 
 	User       string // empty means the task's user
 	ConfigFile string // ssh configuration file; empty means the default
@@ -67,7 +67,7 @@ func (o *Options) findTasks(ctx context.Context, key string) ([]*v1.Task, error)
 		return nil, err
 	}
 	var tasks []*v1.Task
-	err = schedutil.ForEachJob(ctx, c, []string{key}, func(t schedutil.Target) error {
+	err = jobutil.ForEachJob(ctx, c, []string{key}, func(t jobutil.Target) error {
 		status, err := c.JobStatus(ctx, t.Key)
 		if err != nil {
 			return err
@@ -84,7 +84,7 @@ func (o *Options) findTasks(ctx context.Context, key string) ([]*v1.Task, error)
 	case err != nil:
 		return nil, err
 	case len(tasks) == 0:
-		return nil, schedutil.ConflictErrorf(`%s is not placed on any host; see "dewar job why %[1]s"`, key)
+		return nil, jobutil.ConflictErrorf(`%s is not placed on any host; see "dewar job why %[1]s"`, key)
 	}
 	return tasks, o.checkSandboxes(tasks...)
 }
@@ -107,7 +107,7 @@ func (o *Options) findTask(ctx context.Context, key string) (*v1.Task, error) {
 		return nil, err
 	}
 	if len(tasks) > 1 {
-		return nil, schedutil.UsageErrorf("%s matches %d instances; specify one, such as %s/%d", key, len(tasks), tasks[0].Job, tasks[0].Instance)
+		return nil, jobutil.UsageErrorf("%s matches %d instances; specify one, such as %s/%d", key, len(tasks), tasks[0].Job, tasks[0].Instance)
 	}
 	return tasks[0], nil
 }
@@ -119,7 +119,7 @@ func (o *Options) warnAboutImage(ctx context.Context, t *v1.Task) {
 	if err != nil {
 		return
 	}
-	job, err := schedutil.ReadJob(ctx, c, t.Job)
+	job, err := jobutil.ReadJob(ctx, c, t.Job)
 	if err == nil && len(job.Task.ImageNames()) > 0 {
 		o.IO.Logf(`warning: this command sees the host's files, not those in the image; for those, use "dewar job exec %s/%d"`, t.Job, t.Instance)
 	}
@@ -171,9 +171,9 @@ func (o *Options) run(cmd *exec.Cmd) error {
 	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {
 	case exited && exit.ExitCode() >= 0:
-		return cmdutil.SilentExit(exit.ExitCode())
+		return cmdio.SilentExit(exit.ExitCode())
 	case exited && o.local != nil:
-		return cmdutil.SilentExit(128 + int(exit.Sys().(syscall.WaitStatus).Signal()))
+		return cmdio.SilentExit(128 + int(exit.Sys().(syscall.WaitStatus).Signal()))
 	case errors.Is(err, exec.ErrNotFound):
 		return fmt.Errorf("%s not found in PATH (%s)", cmd.Args[0], os.Getenv("PATH"))
 	}

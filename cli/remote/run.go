@@ -8,10 +8,11 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
-func newRunCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newRunCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &Options{IO: streams, Client: newClient}
 	cmd := &cobra.Command{
 		Use:   "run KEY[/INSTANCES] COMMAND...",
@@ -51,5 +52,5 @@ func RunCommand(ctx context.Context, opts *Options, key string, command []string
 			errs = append(errs, w.endLine())
 		}
 	}
-	return schedutil.JoinDistinct(errs...)
+	return jobutil.JoinDistinct(errs...)
 }

@@ -9,11 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
-func newSCPCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newSCPCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &Options{IO: streams, Client: newClient}
 	cmd := &cobra.Command{
 		Use:   "scp SOURCE... DEST",
@@ -72,14 +73,14 @@ func (o *Options) findInstanceOrTask(ctx context.Context, arg string) (*v1.Task,
 	if err != nil {
 		return nil, err
 	}
-	_, t, err := schedutil.ResolveJobOrTask(ctx, c, arg)
+	_, t, err := jobutil.ResolveJobOrTask(ctx, c, arg)
 	switch {
 	case err != nil:
 		return nil, err
 	case t == nil:
 		return o.findTask(ctx, arg)
 	case t.Host == "":
-		return nil, schedutil.ConflictErrorf("task %s has no sandbox, because it was not placed on a host", t.ID)
+		return nil, jobutil.ConflictErrorf("task %s has no sandbox, because it was not placed on a host", t.ID)
 	}
 	return t, o.checkSandboxes(t)
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
@@ -23,7 +24,7 @@ type SSHOptions struct {
 	AnyInstance bool     // if Key selects several instances, use a running one
 }
 
-func newSSHCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) *cobra.Command {
+func newSSHCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) *cobra.Command {
 	opts := &SSHOptions{Options: Options{IO: streams, Client: newClient}}
 	cmd := &cobra.Command{
 		Use:   "ssh KEY/INSTANCE",
@@ -51,7 +52,7 @@ func RunSSH(ctx context.Context, opts *SSHOptions) error {
 	for _, tunnel := range opts.Tunnels {
 		localPort, name, _ := strings.Cut(tunnel, ":")
 		if t.Ports[name] == 0 {
-			return schedutil.UsageErrorf(`invalid tunnel %s: expected PORT:NAME, with a port name from "dewar job status %s"`, task.Quote(tunnel), opts.Key)
+			return jobutil.UsageErrorf(`invalid tunnel %s: expected PORT:NAME, with a port name from "dewar job status %s"`, task.Quote(tunnel), opts.Key)
 		}
 		if opts.local != nil {
 			opts.IO.Logf("a local cluster needs no tunnel: port %s is at localhost:%d", name, t.Ports[name])

@@ -7,19 +7,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/hostdeploy"
-	"github.com/dewarhq/dewar/cli/images"
 	"github.com/dewarhq/dewar/cli/taskfile"
-	"github.com/dewarhq/dewar/cli/tasks"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/deploy"
+	"github.com/dewarhq/dewar/host/images"
+	"github.com/dewarhq/dewar/host/launch"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 )
 
 // Deps holds what the commands of this package depend on.
 type Deps struct {
-	IO         *cmdutil.IOStreams
-	Finder     *tasks.Finder
-	Controller *tasks.Controller
+	IO         *cmdio.IOStreams
+	Finder     *taskctl.Finder
+	Controller *taskctl.Controller
 	Images     *images.Puller
 	Args       []string // the command line without the program name, for hints
 	Thermos    bool     // the command stands in for "thermos run"
@@ -41,17 +42,17 @@ type options struct {
 	preserveEnv bool
 	detach      bool
 	wait        bool
-	timeout     cmdutil.Duration
+	timeout     cmdio.Duration
 	replace     bool
 	atomic      bool
-	watch       cmdutil.Duration
+	watch       cmdio.Duration
 	sync        bool
 	json        bool
 	logs        bool
 	force       bool
 	dryRun      bool
 
-	cachedDeployer *hostdeploy.Deployer
+	cachedDeployer *deploy.Deployer
 }
 
 // withResult returns a RunE that calls run and, for an atomic deployment with --json, prints the result.
@@ -94,7 +95,7 @@ was lost, 111 replaces 0.`,
 		Args: cmdutil.RangeArgs(1, 1, "FILE"),
 		RunE: opts.withResult(func(cmd *cobra.Command, args []string) error {
 			if opts.logs && (opts.json || opts.detach) {
-				return cmdutil.UsageError(errors.New(`--logs cannot be combined with --json or --detach; use "dewar logs -f" to follow a running task`))
+				return cmdio.UsageError(errors.New(`--logs cannot be combined with --json or --detach; use "dewar logs -f" to follow a running task`))
 			}
 			request, err := opts.fileRequest(cmd, loader, args[0])
 			if err != nil {
@@ -129,7 +130,7 @@ and copied from there to this command's, however slowly those are read.`,
 				return err
 			}
 			if err := task.CheckName(opts.taskName); err != nil {
-				return cmdutil.UsageError(fmt.Errorf("--task: %w", err))
+				return cmdio.UsageError(fmt.Errorf("--task: %w", err))
 			}
 			request.Single = launch.SingleProcessTask(opts.taskName, args)
 			request.Single.Cwd = cwd

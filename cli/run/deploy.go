@@ -4,8 +4,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/taskfile"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/deploy"
 )
 
 // NewDeployCommand returns "dewar deploy".
@@ -15,7 +16,7 @@ func NewDeployCommand(deps Deps, loader *taskfile.Loader) *cobra.Command {
 		detach:  true,
 		replace: true,
 		atomic:  true,
-		timeout: cmdutil.Duration(hostdeploy.DefaultAtomicTimeout),
+		timeout: cmdio.Duration(deploy.DefaultAtomicTimeout),
 	}
 	cmd := &cobra.Command{
 		Use:   "deploy FILE",

@@ -11,16 +11,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/hostdeploy"
 	"github.com/dewarhq/dewar/cli/taskfile"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/deploy"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/task"
 )
 
 // addLaunchFlags adds the flags that all commands of this package have.
 func (o *options) addLaunchFlags(cmd *cobra.Command) {
 	o.isolation = isolationValue(launch.IsolationAuto)
-	o.watch = cmdutil.Duration(hostdeploy.DefaultWatch)
+	o.watch = cmdio.Duration(deploy.DefaultWatch)
 	flags := cmd.Flags()
 	flags.StringArrayVar(&o.ports, "port", nil, "assign a named port (`NAME=NUMBER`); other ports are allocated automatically")
 	flags.StringVar(&o.user, "user", "", "run the processes as `USER` (default: the task's user, or the current user)")
@@ -63,7 +64,7 @@ func (o *options) launchRequest(cmd *cobra.Command) (launch.Request, error) {
 	bindings, bindErr := o.bindings.Load()
 	if o.atomic {
 		o.wait = true
-		o.timeout = cmp.Or(o.timeout, cmdutil.Duration(hostdeploy.DefaultAtomicTimeout))
+		o.timeout = cmp.Or(o.timeout, cmdio.Duration(deploy.DefaultAtomicTimeout))
 	}
 	var modeErr error
 	switch {
@@ -79,7 +80,7 @@ func (o *options) launchRequest(cmd *cobra.Command) (launch.Request, error) {
 		modeErr = errors.New("--timeout requires --wait")
 	}
 	if err := errors.Join(portErr, bindErr, modeErr); err != nil {
-		return launch.Request{}, cmdutil.UsageError(err)
+		return launch.Request{}, cmdio.UsageError(err)
 	}
 	request := launch.Request{
 		ID:           o.id,

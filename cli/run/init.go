@@ -10,7 +10,8 @@ import (
 	"syscall"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
@@ -45,7 +46,7 @@ func (o *options) resolveMainProcess(t *task.Task) error {
 	if o.mainProcess == "" || slices.ContainsFunc(t.Processes, func(p task.Process) bool { return p.Name == o.mainProcess && !p.Final }) {
 		return nil
 	}
-	return cmdutil.UsageError(fmt.Errorf("invalid --init: task %s has no process %s that is not final", t.Name, task.Quote(o.mainProcess)))
+	return cmdio.UsageError(fmt.Errorf("invalid --init: task %s has no process %s that is not final", t.Name, task.Quote(o.mainProcess)))
 }
 
 // mainProcessOf returns the first process that is neither final nor ephemeral and that no other
@@ -114,7 +115,7 @@ func reapChildren() {
 // signalProcess sends a signal to the main process of a live run, and not to its descendants.
 // The signal is dropped if the process is not running.
 func signalProcess(dir task.Dir, process string, sig syscall.Signal) error {
-	v, err := tasks.Read(dir)
+	v, err := taskctl.Read(dir)
 	if err != nil {
 		return err
 	}
@@ -146,5 +147,5 @@ func exitCode(state *machine.State, mainProcess string) int {
 	case run.Exit != nil && (*run.Exit != 0 || state.State == machine.Killed):
 		return *run.Exit
 	}
-	return cmdutil.StateExitCode(state.State)
+	return cmdio.StateExitCode(state.State)
 }

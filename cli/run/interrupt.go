@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/launch"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/stopsignal"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -85,17 +85,17 @@ func (f *follower) stopAfter(ctx context.Context, delay time.Duration) bool {
 // that a signal has requested. Waiting for that request counts toward the timeout, after which a hung
 // supervisor is bypassed.
 func (f *follower) kill(ctx context.Context, force bool) error {
-	deadline := time.Now().Add(tasks.RequestTimeout)
+	deadline := time.Now().Add(taskctl.RequestTimeout)
 	if delayed := f.delayedStop.Load(); !force && delayed != nil && delayed.await(deadline) {
 		return nil
 	}
-	opts := tasks.KillOptions{Grace: tasks.DefaultGrace, Now: force}
+	opts := taskctl.KillOptions{Grace: taskctl.DefaultGrace, Now: force}
 	request := taskdir.StopRequest{Grace: opts.GracePeriod(f.dir), By: f.controller.Requester("dewar run"), Reason: interruptReason, At: time.Now()}
 	acknowledged, err := launch.Kill(ctx, f.dir, request, time.Until(deadline), f.controller.ShimStarter(ctx, f.dir))
-	if force || tasks.IsFinished(err) {
+	if force || taskctl.IsFinished(err) {
 		f.insist()
 	}
-	if tasks.IsFinished(err) {
+	if taskctl.IsFinished(err) {
 		return nil
 	}
 	if err == nil && !acknowledged {

@@ -5,8 +5,8 @@ import (
 	"io/fs"
 	"sync/atomic"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/live"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 )
@@ -43,7 +43,7 @@ func (w *lastLineWatcher) run(ctx context.Context) error {
 		if runs := w.runs.Load(); runs != nil {
 			seen = w.report(*runs, seen)
 		}
-		cmdutil.Sleep(ctx, live.RefreshInterval)
+		cmdio.Sleep(ctx, live.RefreshInterval)
 	}
 	return context.Cause(ctx)
 }

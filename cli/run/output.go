@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/logs"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
@@ -118,7 +118,7 @@ func (f *follower) startLogCopy(ctx context.Context, out outputs) (wait func()) 
 			return nil
 		}
 	}
-	copyLogs := cmdutil.RestoreOnPanic(ctx, func() error { return taskdir.Lines(ctx, f.dir, selection, emit) })
+	copyLogs := cmdio.RestoreOnPanic(ctx, func() error { return taskdir.Lines(ctx, f.dir, selection, emit) })
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

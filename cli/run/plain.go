@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/taskdir"
@@ -26,7 +26,7 @@ func (f *follower) runPlain(ctx context.Context, signals <-chan os.Signal) error
 		follower:  f,
 		records:   bestEffortWriter{dst: f.io.Out, follower: f, stream: taskdir.Stdout},
 		formatter: taskview.RecordFormatter{Verbose: f.io.Verbose},
-		problems:  tasks.ProblemReporter{IO: f.io},
+		problems:  taskctl.ProblemReporter{IO: f.io},
 	}
 	stdout, flushStdout := f.io.ProcessOutput()
 	stderr, flushStderr := f.io.Redirect(f.io.ErrOut, f.io.ErrOut).ProcessOutput()
@@ -63,7 +63,7 @@ type eventPrinter struct {
 	*follower
 	records   io.Writer // for --json
 	formatter taskview.RecordFormatter
-	problems  tasks.ProblemReporter
+	problems  taskctl.ProblemReporter
 }
 
 func (p *eventPrinter) print(c taskdir.Change) error {

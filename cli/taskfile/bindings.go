@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/internal/safefile"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/task/file"
 )
 
@@ -67,10 +67,10 @@ func (b *Bindings) Load() (map[string]string, error) {
 
 // CheckUnused prints the warnings of launch.CheckBindings for the loaded values, and returns its
 // error as a usage error.
-func (b *Bindings) CheckUnused(streams *cmdutil.IOStreams, used *file.Contents) error {
+func (b *Bindings) CheckUnused(streams *cmdio.IOStreams, used *file.Contents) error {
 	warnings, err := launch.CheckBindings(b.values, b.Files, used)
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	streams.PrintWarnings(warnings)
 	return nil

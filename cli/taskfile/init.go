@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/text"
 )
 
@@ -53,7 +54,7 @@ jobs:
 )
 
 // NewInitCommand returns "dewar init".
-func NewInitCommand(streams *cmdutil.IOStreams) *cobra.Command {
+func NewInitCommand(streams *cmdio.IOStreams) *cobra.Command {
 	var job bool
 	cmd := &cobra.Command{
 		Use:     "init [FILE]",
@@ -80,10 +81,10 @@ func NewInitCommand(streams *cmdutil.IOStreams) *cobra.Command {
 func writeNewFile(path, content string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrExist) {
-		return cmdutil.ConflictError(fmt.Errorf("%s already exists; specify another FILE", path))
+		return cmdio.ConflictError(fmt.Errorf("%s already exists; specify another FILE", path))
 	}
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	_, err = f.WriteString(content)
 	if err := errors.Join(err, f.Close()); err != nil {

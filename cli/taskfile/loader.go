@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
 	"github.com/dewarhq/dewar/cli/taskfile/aurorafile"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
@@ -18,10 +18,10 @@ import (
 // Loader parses the task files of one command. It reads each file only once, including those that
 // tasks refer to, because a file may be a pipe, or may change while the command runs.
 type Loader struct {
-	IO         *cmdutil.IOStreams // stderr receives what Python files print
-	Python     string             // interpreter for Aurora files; "" means python3
-	AuroraJSON bool               // treat every file as Aurora's JSON format
-	AnySuffix  bool               // a file may be Python unless its name says YAML or JSON
+	IO         *cmdio.IOStreams // stderr receives what Python files print
+	Python     string           // interpreter for Aurora files; "" means python3
+	AuroraJSON bool             // treat every file as Aurora's JSON format
+	AnySuffix  bool             // a file may be Python unless its name says YAML or JSON
 
 	files map[string]fileContents // by path
 }
@@ -48,11 +48,11 @@ func (l *Loader) readFile(path string, limit int64) ([]byte, error) {
 func (l *Loader) Load(path string, bindings map[string]string) (*file.File, error) {
 	data, err := l.readFile(path, file.MaxSize)
 	if err != nil {
-		return nil, cmdutil.UsageError(fmt.Errorf("read task file: %w", err))
+		return nil, cmdio.UsageError(fmt.Errorf("read task file: %w", err))
 	}
 	f, err := l.Parse(path, data, bindings)
 	if err != nil {
-		return nil, cmdutil.UsageError(err)
+		return nil, cmdio.UsageError(err)
 	}
 	return f, nil
 }

@@ -4,11 +4,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/task/file"
 )
 
 // NewSchemaCommand returns "dewar schema".
-func NewSchemaCommand(streams *cmdutil.IOStreams) *cobra.Command {
+func NewSchemaCommand(streams *cmdio.IOStreams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "schema",
 		Short:   "Print the JSON Schema for task files",

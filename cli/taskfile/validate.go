@@ -8,8 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/images"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/images"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )
@@ -27,7 +28,7 @@ type validationResult struct {
 }
 
 type validateOptions struct {
-	io     *cmdutil.IOStreams
+	io     *cmdio.IOStreams
 	loader *Loader
 	root   func() (string, error) // returns the task root
 	images *images.Puller
@@ -37,7 +38,7 @@ type validateOptions struct {
 }
 
 // NewValidateCommand returns "dewar validate".
-func NewValidateCommand(streams *cmdutil.IOStreams, loader *Loader, puller *images.Puller, root func() (string, error)) *cobra.Command {
+func NewValidateCommand(streams *cmdio.IOStreams, loader *Loader, puller *images.Puller, root func() (string, error)) *cobra.Command {
 	opts := &validateOptions{io: streams, loader: loader, images: puller, root: root}
 	cmd := &cobra.Command{
 		Use:     "validate FILE...",
@@ -54,7 +55,7 @@ func NewValidateCommand(streams *cmdutil.IOStreams, loader *Loader, puller *imag
 func (o *validateOptions) run(ctx context.Context, paths []string) error {
 	bindings, err := o.bindings.Load()
 	if err != nil {
-		return cmdutil.UsageError(err)
+		return cmdio.UsageError(err)
 	}
 	var results []validationResult
 	var variables []string
@@ -81,7 +82,7 @@ func (o *validateOptions) run(ctx context.Context, paths []string) error {
 		}
 	}
 	if slices.ContainsFunc(results, isInvalid) {
-		return cmdutil.SilentExit(cmdutil.ExitUsage)
+		return cmdio.SilentExit(cmdio.ExitUsage)
 	}
 	slices.Sort(warnings)
 	o.io.PrintWarnings(slices.Compact(warnings))

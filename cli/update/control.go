@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
@@ -18,7 +19,7 @@ type action struct {
 	name    string
 	short   string
 	goal    []string // statuses that count as success with --wait
-	confirm string   // schedutil.Confirmation.Action
+	confirm string   // jobutil.Confirmation.Action
 }
 
 // actionPromote is v1.ActionResume for an update that is paused on its way forward.
@@ -36,7 +37,7 @@ var actions = []action{
 func (a action) hasJobAlias() bool { return a.name == actionPromote || a.name == v1.ActionRollback }
 
 // NewJobAliases returns the commands that "dewar job" shares with "dewar update".
-func NewJobAliases(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) (aliases []*cobra.Command) {
+func NewJobAliases(streams *cmdio.IOStreams, newClient jobutil.ClientFunc) (aliases []*cobra.Command) {
 	for _, a := range actions {
 		if a.hasJobAlias() {
 			aliases = append(aliases, newControlCommand(streams, newClient, a))
@@ -46,15 +47,15 @@ func NewJobAliases(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc) (
 }
 
 type controlOptions struct {
-	schedutil.ChangeOptions
+	jobutil.ChangeOptions
 	action action
 	keys   []string
 	reason string
 	force  bool
 }
 
-func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFunc, a action) *cobra.Command {
-	opts := &controlOptions{ChangeOptions: schedutil.NewChangeOptions(streams, newClient), action: a}
+func newControlCommand(streams *cmdio.IOStreams, newClient jobutil.ClientFunc, a action) *cobra.Command {
+	opts := &controlOptions{ChangeOptions: jobutil.NewChangeOptions(streams, newClient), action: a}
 	cmd := &cobra.Command{
 		Use:   a.name + " KEY...",
 		Short: a.short,
@@ -67,7 +68,7 @@ func newControlCommand(streams *cmdutil.IOStreams, newClient schedutil.ClientFun
 	if a.hasJobAlias() {
 		cmd.Long = fmt.Sprintf("%s.\n\n\"dewar update %s\" and \"dewar job %[2]s\" are the same command.", a.short, a.name)
 	}
-	schedutil.AddReasonFlag(cmd, &opts.reason)
+	jobutil.AddReasonFlag(cmd, &opts.reason)
 	if a.name == v1.ActionResume || a.name == actionPromote {
 		cmd.Flags().BoolVar(&opts.force, "force", false, "resume even if canaries or other updated instances have failed")
 	}
@@ -83,11 +84,11 @@ func runControl(ctx context.Context, opts *controlOptions) error {
 	if err != nil {
 		return err
 	}
-	targets, err := schedutil.ResolveForChange(ctx, c, opts.keys)
+	targets, err := jobutil.ResolveForChange(ctx, c, opts.keys)
 	if err != nil {
 		return err
 	}
-	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t schedutil.Target) (*v1.Done, error) {
+	changed, err := opts.ChangeTargets(c, targets, func(c *client.Client, t jobutil.Target) (*v1.Done, error) {
 		name := opts.action.name
 		if name == actionPromote {
 			if err := checkPromotable(ctx, c, t.Key); err != nil {
@@ -114,9 +115,9 @@ func checkPromotable(ctx context.Context, c *client.Client, key string) error {
 	case err != nil:
 		return err
 	case len(updates) == 0 || updates[0].Over:
-		return schedutil.ConflictErrorf("job %s has no update in progress", key)
+		return jobutil.ConflictErrorf("job %s has no update in progress", key)
 	case updates[0].Status != v1.UpdateForwardPaused:
-		return schedutil.ConflictErrorf(`the update of %s is %s, not paused after its canaries; see "dewar update status %[1]s"`, key, updates[0].Status)
+		return jobutil.ConflictErrorf(`the update of %s is %s, not paused after its canaries; see "dewar update status %[1]s"`, key, updates[0].Status)
 	}
 	return nil
 }

@@ -3,20 +3,20 @@ package volume
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/taskctl"
 )
 
 // deps are what all subcommands require.
 type deps struct {
-	schedutil.Printer
-	finder    *tasks.Finder
-	newClient schedutil.ClientFunc
+	jobutil.Printer
+	finder    *taskctl.Finder
+	newClient jobutil.ClientFunc
 }
 
 // NewCommand returns "dewar volume".
-func NewCommand(streams *cmdutil.IOStreams, finder *tasks.Finder, getenv func(string) string) *cobra.Command {
+func NewCommand(streams *cmdio.IOStreams, finder *taskctl.Finder, getenv func(string) string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "volume",
 		Short: "Manage the storage of jobs and tasks",
@@ -25,7 +25,7 @@ of a job. Under "dewar run" it is local, and belongs to the task's name. Volumes
 their tasks and jobs: only "dewar volume rm" deletes data.`,
 		Example: "  dewar volume list",
 	}
-	d := deps{schedutil.Printer{IO: streams}, finder, schedutil.NewGroup(cmd, streams, getenv)}
+	d := deps{jobutil.Printer{IO: streams}, finder, jobutil.NewGroup(cmd, streams, getenv)}
 	cmd.AddCommand(newListCommand(d, getenv), newRemoveCommand(d), newCreateCommand(d), newUseCommand(d))
 	return cmd
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -26,7 +26,7 @@ This command confirms that the instances may start with empty volumes.`,
 		Example: "  dewar volume create www/prod/redis/0\n  dewar volume create --all",
 		Args:    cmdutil.RangeArgs(0, 1, "a KEY or --all"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return schedutil.WithExitCode(opts.run(cmd.Context(), args))
+			return jobutil.WithExitCode(opts.run(cmd.Context(), args))
 		},
 	}
 	cmd.Flags().BoolVar(&opts.all, "all", false, "confirm for all present and future jobs")
@@ -36,7 +36,7 @@ This command confirms that the instances may start with empty volumes.`,
 
 func (o *createOptions) run(ctx context.Context, args []string) error {
 	if o.all != (len(args) == 0) {
-		return schedutil.UsageErrorf("specify either a KEY or --all")
+		return jobutil.UsageErrorf("specify either a KEY or --all")
 	}
 	c, err := o.newClient()
 	if err != nil {
@@ -44,7 +44,7 @@ func (o *createOptions) run(ctx context.Context, args []string) error {
 	}
 	request := v1.VolumeConfirmation{All: o.all}
 	if !o.all {
-		target, err := schedutil.ResolveOne(ctx, c, args[0])
+		target, err := jobutil.ResolveOne(ctx, c, args[0])
 		if err != nil {
 			return err
 		}

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/sandbox/disk"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
@@ -64,7 +64,7 @@ by the observers; FREE is limited by SIZE and by the file system.`,
 				opts.key = args[0]
 			}
 			opts.schedulerOptional = opts.key == "" && !cmd.Flags().Changed("scheduler") && getenv("DEWAR_SCHEDULER") == ""
-			return schedutil.WithExitCode(opts.run(cmd.Context()))
+			return jobutil.WithExitCode(opts.run(cmd.Context()))
 		},
 	}
 	cmd.Flags().BoolVar(&opts.local, "local", false, "list only local volumes; KEY is a task's name")
@@ -106,10 +106,10 @@ func (o *listOptions) addCluster(ctx context.Context, all *listing) error {
 	if err != nil {
 		return err
 	}
-	var selector schedutil.Selector
+	var selector jobutil.Selector
 	hasWildcards := strings.ContainsAny(o.key, wildcards)
 	if hasWildcards {
-		if selector, err = schedutil.ParseSelector(o.key); err != nil {
+		if selector, err = jobutil.ParseSelector(o.key); err != nil {
 			return err
 		}
 	}
@@ -200,7 +200,7 @@ func localTable(volumes []localVolume) string {
 
 // matchJob reports whether a full key or a short name, with optional instances, names the job of v.
 func matchJob(key string, v v1.Volume) (instances []int, matches bool) {
-	target, err := schedutil.MatchName(key, []string{v.Job})
+	target, err := jobutil.MatchName(key, []string{v.Job})
 	return target.Instances, err == nil && target.Key == v.Job
 }
 

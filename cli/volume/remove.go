@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
-	"github.com/dewarhq/dewar/cli/tasks"
+	"github.com/dewarhq/dewar/cli/jobutil"
+	"github.com/dewarhq/dewar/host/launch"
+	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/launch"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )
@@ -46,13 +46,13 @@ volume use" returns to it.`,
 			}
 			switch {
 			case slices.Contains(args, ""):
-				return schedutil.UsageErrorf("KEY and NAME must not be empty")
+				return jobutil.UsageErrorf("KEY and NAME must not be empty")
 			case opts.local && opts.abandon:
-				return schedutil.UsageErrorf("--abandon cannot be used with --local")
+				return jobutil.UsageErrorf("--abandon cannot be used with --local")
 			case opts.local:
 				return opts.removeLocal()
 			}
-			return opts.withLocalHint(schedutil.WithExitCode(opts.removeFromCluster(cmd.Context())))
+			return opts.withLocalHint(jobutil.WithExitCode(opts.removeFromCluster(cmd.Context())))
 		},
 	}
 	flags := cmd.Flags()
@@ -72,11 +72,11 @@ func (o *removeOptions) confirm(request string, volumes []string) error {
 
 func (d *deps) confirm(request string, volumes []string) error {
 	list := "\n  " + strings.Join(printable(volumes...), "\n  ")
-	if !schedutil.CanPrompt(d.IO) {
-		return schedutil.UsageErrorf("stdin is not a terminal, so --yes is required to %s:%s", request, list)
+	if !jobutil.CanPrompt(d.IO) {
+		return jobutil.UsageErrorf("stdin is not a terminal, so --yes is required to %s:%s", request, list)
 	}
 	fmt.Fprintln(d.IO.ErrOut, list[1:])
-	return schedutil.Prompt(d.IO, request)
+	return jobutil.Prompt(d.IO, request)
 }
 
 func describeVolume(v v1.Volume) string {
@@ -99,7 +99,7 @@ func (o *removeOptions) removeLocal() error {
 	var paths []string
 	for _, v := range volumes {
 		if err := v.CheckRemovable(); err != nil {
-			return tasks.WrapLaunchError(err)
+			return taskctl.WrapLaunchError(err)
 		}
 		paths = append(paths, v.Path())
 	}
@@ -112,7 +112,7 @@ func (o *removeOptions) removeLocal() error {
 			result = "unlinked; its data remains in " + text.Printable(target)
 		}
 		if err := v.Remove(); err != nil {
-			return tasks.WrapLaunchError(err)
+			return taskctl.WrapLaunchError(err)
 		}
 		if err := o.IO.Printf("volume %s of %s: %s\n", v.Name, text.Printable(v.Task), result); err != nil {
 			return err
@@ -133,7 +133,7 @@ func (o *removeOptions) withLocalHint(err error) error {
 }
 
 func (o *removeOptions) notFoundError() error {
-	return schedutil.UsageErrorf(`no volume matches %s; see "dewar volume list"`, task.Quote(strings.TrimSpace(o.owner+" "+o.name)))
+	return jobutil.UsageErrorf(`no volume matches %s; see "dewar volume list"`, task.Quote(strings.TrimSpace(o.owner+" "+o.name)))
 }
 
 func (o *removeOptions) removeFromCluster(ctx context.Context) error {
@@ -157,7 +157,7 @@ func (o *removeOptions) removeFromCluster(ctx context.Context) error {
 	for _, v := range volumes {
 		// The scheduler would reject this one only after the prompt, and delete the others.
 		if v.State == v1.VolumeAttached && v.Task != "" && !o.abandon {
-			return schedutil.ConflictErrorf(`volume %s of %s is in use; run "dewar job stop --wait %[2]s" first, or use --abandon if %s is lost`,
+			return jobutil.ConflictErrorf(`volume %s of %s is in use; run "dewar job stop --wait %[2]s" first, or use --abandon if %s is lost`,
 				v.Name, instanceKey(v), v.Host)
 		}
 		lines = append(lines, describeVolume(v))
@@ -173,7 +173,7 @@ func (o *removeOptions) removeFromCluster(ctx context.Context) error {
 		}
 		errs = append(errs, err)
 	}
-	return schedutil.JoinDistinct(errs...)
+	return jobutil.JoinDistinct(errs...)
 }
 
 // selectVolumes returns the volumes that the arguments name. It resolves short names among the
@@ -183,7 +183,7 @@ func (o *removeOptions) selectVolumes(all []v1.Volume) (selected []v1.Volume, er
 		return all[i : i+1], nil
 	}
 	if strings.ContainsAny(o.owner, wildcards) {
-		return nil, schedutil.UsageErrorf(`patterns are not accepted, because deleted data cannot be recovered; run "dewar volume list '%s'", and specify one job at a time`, text.Printable(o.owner))
+		return nil, jobutil.UsageErrorf(`patterns are not accepted, because deleted data cannot be recovered; run "dewar volume list '%s'", and specify one job at a time`, text.Printable(o.owner))
 	}
 	job := ""
 	for _, v := range all {
@@ -191,7 +191,7 @@ func (o *removeOptions) selectVolumes(all []v1.Volume) (selected []v1.Volume, er
 			continue
 		}
 		if job != "" && job != v.Job {
-			return nil, schedutil.UsageErrorf("%s matches several jobs, such as %s and %s; specify the full key", task.Quote(o.owner), job, v.Job)
+			return nil, jobutil.UsageErrorf("%s matches several jobs, such as %s and %s; specify the full key", task.Quote(o.owner), job, v.Job)
 		}
 		job = v.Job
 		if !matchesKey(o.owner, v) || o.name != "" && v.Name != o.name {
@@ -204,7 +204,7 @@ func (o *removeOptions) selectVolumes(all []v1.Volume) (selected []v1.Volume, er
 			continue
 		}
 		if n := len(selected); n > 0 && selected[n-1].Instance == v.Instance && selected[n-1].Name == v.Name {
-			return nil, schedutil.UsageErrorf(`%s has several volumes named %s; specify an ID from "dewar volume list"`, instanceKey(v), v.Name)
+			return nil, jobutil.UsageErrorf(`%s has several volumes named %s; specify an ID from "dewar volume list"`, instanceKey(v), v.Name)
 		}
 		selected = append(selected, v)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 )
 
@@ -30,7 +30,7 @@ the volumes that it used before are listed as unused.`,
 		Args:    cmdutil.RangeArgs(1, 1, "the ID of a volume"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.id = args[0]
-			return schedutil.WithExitCode(opts.run(cmd.Context()))
+			return jobutil.WithExitCode(opts.run(cmd.Context()))
 		},
 	}
 	cmd.Flags().BoolVarP(&opts.yes, "yes", "y", false, "do not ask for confirmation")
@@ -39,7 +39,7 @@ the volumes that it used before are listed as unused.`,
 
 func (o *useOptions) run(ctx context.Context) error {
 	if o.id == "" {
-		return schedutil.UsageErrorf("ID must not be empty")
+		return jobutil.UsageErrorf("ID must not be empty")
 	}
 	c, err := o.newClient()
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 // sendCalls sends calls sequentially on a persistent connection.

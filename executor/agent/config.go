@@ -7,7 +7,7 @@ import (
 	"net"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 // Config locates the agent and identifies the executor. Zero values, except in TLS, select the Mesos defaults.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 // nextEvent returns the next event of a known type. The error is io.EOF at the end of the stream.

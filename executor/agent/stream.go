@@ -6,7 +6,7 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 // runSubscription subscribes, then reports each event and finally the end of the stream.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/mesos/mesos-go/api/v1/lib/encoding/codecs"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 // maxEventSize is the maximum size of an event in bytes. The largest valid events are

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 
-	"github.com/dewarhq/dewar/internal/serverset"
+	"github.com/dewarhq/dewar/mesos/serverset"
 	"github.com/dewarhq/dewar/task"
 )
 

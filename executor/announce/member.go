@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	zkconn "github.com/dewarhq/dewar/internal/zk"
+	zkconn "github.com/dewarhq/dewar/mesos/zk"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/dewarhq/dewar/internal/serverset"
+	"github.com/dewarhq/dewar/mesos/serverset"
 )
 
 // disconnectGrace is how long the session may be down before the file stops claiming that the

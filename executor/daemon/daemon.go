@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/libexec"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/program/libexec"
 	"github.com/dewarhq/dewar/sandbox/container"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor"

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/dewarhq/dewar/executor/announce"
-	"github.com/dewarhq/dewar/internal/config"
+	"github.com/dewarhq/dewar/program/config"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dewarhq/dewar/executor/announce"
 	"github.com/dewarhq/dewar/executor/taskinfo"
-	"github.com/dewarhq/dewar/internal/config"
+	"github.com/dewarhq/dewar/program/config"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"os"
 
-	"github.com/dewarhq/dewar/internal/config"
+	"github.com/dewarhq/dewar/program/config"
 	"github.com/dewarhq/dewar/task"
 )
 

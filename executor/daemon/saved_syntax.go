@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/config"
+	"github.com/dewarhq/dewar/program/config"
 	"github.com/dewarhq/dewar/task"
 )
 

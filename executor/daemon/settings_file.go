@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/program/config"
 	"github.com/dewarhq/dewar/task"
 )
 

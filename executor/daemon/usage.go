@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config/manual"
 )
 
 const longHelp = `dewar-executor runs one task, from a task directory or from a Mesos agent. Do not start it

@@ -8,7 +8,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // maxTaskInfoSize is the maximum size of a TaskInfo in bytes. Parsing and recording one briefly

@@ -1,6 +1,6 @@
 package session
 
-import "github.com/dewarhq/dewar/internal/health"
+import "github.com/dewarhq/dewar/task/health"
 
 // DeliverReply passes the scheduler's reply to a restart request to the task's supervisor.
 type DeliverReply struct{ Reply health.RestartReply }

@@ -7,7 +7,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // volatileState is the task state that is not persisted in records.

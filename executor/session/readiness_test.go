@@ -7,7 +7,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // launchPrompt returns a session whose task has requested prompt reports of readiness.

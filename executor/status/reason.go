@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // refineReason makes the reason of a task that has not ended more precise, if possible.

@@ -10,11 +10,11 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/executor/taskinfo"
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // setTerminalStatus fills in the status of a task that has ended.

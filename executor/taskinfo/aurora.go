@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 )
 

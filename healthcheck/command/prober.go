@@ -12,8 +12,8 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/mask"
 )
 
 // prober runs a command as a check.

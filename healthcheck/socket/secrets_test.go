@@ -14,8 +14,8 @@ import (
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/healthcheck/socket"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/mask"
 	"github.com/dewarhq/dewar/test/support/leaky"
 )
 

@@ -4,5 +4,5 @@
 //
 // It imports no other package of Dewar, and every package except the shim may use it.
 // Its results are for people and may change between releases, so they must not be written
-// into the scheduler's replicated state by core.State.Apply.
+// into the scheduler's replicated state by fsm.State.Apply.
 package text

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dewarhq/dewar/internal/localctl"
-	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/mesos/localctl"
+	"github.com/dewarhq/dewar/program"
 	"github.com/dewarhq/dewar/scheduler/api"
 )
 

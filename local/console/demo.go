@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/local"
+	"github.com/dewarhq/dewar/program"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/view/format"

@@ -12,11 +12,11 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/internal/stopsignal"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/launch"
 	"github.com/dewarhq/dewar/local"
+	"github.com/dewarhq/dewar/program"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/scheduler/api"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"

@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/internal/config/describe"
-	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/program"
+	"github.com/dewarhq/dewar/program/config/describe"
+	"github.com/dewarhq/dewar/program/config/flags"
 	"github.com/dewarhq/dewar/taskdir"
 )
 

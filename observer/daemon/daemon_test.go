@@ -24,7 +24,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/program"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/programs"
 )

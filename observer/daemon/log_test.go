@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/program"
+	"github.com/dewarhq/dewar/program"
 	"github.com/dewarhq/dewar/test/support/programs"
 )
 

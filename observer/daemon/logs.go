@@ -10,8 +10,8 @@ import (
 
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/program"
 	"github.com/dewarhq/dewar/observer/remote"
+	"github.com/dewarhq/dewar/program"
 )
 
 // logSettings configure the endpoint from which schedulers fetch logs.

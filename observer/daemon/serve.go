@@ -16,11 +16,11 @@ import (
 
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/observer/metrics"
 	pages "github.com/dewarhq/dewar/observer/web"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // serve serves HTTP requests until ctx is done. certificates may be nil.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const readPath, copyPath = "/v1/logs", "/v1/logs/text"

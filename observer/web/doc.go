@@ -3,7 +3,7 @@
 // evidence and files.
 //
 // The UI is read-only and uses the same functions as dewar status, why, inspect, logs and
-// evidence. Package access decides who may see which task, and internal/web contains what is
+// evidence. Package access decides who may see which task, and view/web contains what is
 // shared with the scheduler's UI.
 //
 //	GET /                                     list.go     task list: search, skip

@@ -18,11 +18,11 @@ import (
 
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // serveSandbox serves a directory or file in the sandbox. Symlinks are not followed, so nothing

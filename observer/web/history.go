@@ -9,11 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 func TestHistory(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/doctor"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // tasksPerPage is the page size of the task list.

@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const (

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/keyed"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 //go:embed html

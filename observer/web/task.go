@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/processgraph"
 	"github.com/dewarhq/dewar/view/taskview"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // taskURL is the URL path of a task's page, and the prefix of its subpages.

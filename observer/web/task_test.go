@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 func TestRunTableOrder(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/access"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const (

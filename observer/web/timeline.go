@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // event is an entry in a task's history.

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"regexp"
 
-	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // shellSafeHost matches host names and addresses without shell metacharacters.

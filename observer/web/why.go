@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/text"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/taskdir"
+	"github.com/dewarhq/dewar/view/web"
 	"github.com/dewarhq/dewar/view/why"
 )
 

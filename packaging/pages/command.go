@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/internal/config"
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config"
+	"github.com/dewarhq/dewar/program/config/manual"
 )
 
 // writeManPages writes a man page for the program and for each of its commands.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config/manual"
 )
 
 const settingsSyntax = `Each line has a name and a value, and # starts a comment. Quote values that contain anything

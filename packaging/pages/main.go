@@ -8,7 +8,7 @@
 //	DIR/bash/dewar, …   DIR/zsh/_dewar, …   DIR/fish/dewar.fish, …
 //	DIR/etc/observer.yaml, executor.yaml, scheduler.yaml
 //
-// The programs describe themselves (internal/config/manual); without -bin they are built first.
+// The programs describe themselves (program/config/manual); without -bin they are built first.
 // The date of the pages is SOURCE_DATE_EPOCH, if that is set.
 package main
 
@@ -24,7 +24,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config/manual"
 )
 
 // program is a documented program.

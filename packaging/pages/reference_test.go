@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config/manual"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/transcript"
 )

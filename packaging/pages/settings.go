@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/config"
-	"github.com/dewarhq/dewar/internal/config/manual"
+	"github.com/dewarhq/dewar/program/config"
+	"github.com/dewarhq/dewar/program/config/manual"
 )
 
 // laterSettings are left out of the files in /etc/dewar, because dewar-agent's files must stay as they were

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/libexec"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/program/libexec"
 	"github.com/dewarhq/dewar/sandbox/userns"
 	"github.com/dewarhq/dewar/task"
 )

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/sourceurl"
 )
 
 func (s Store) artifactsDir() string { return filepath.Join(string(s), "artifacts") }

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/untar"
+	"github.com/dewarhq/dewar/sandbox/untar"
 )
 
 // Layer is one layer of a Pull. It is ready if it was already in the store. Otherwise it is

@@ -3,7 +3,7 @@ package privacy
 import (
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/acl"
+	"github.com/dewarhq/dewar/sandbox/acl"
 )
 
 // CloseDir closes a directory to everyone except its owner, root, the given users, and those that its ACL

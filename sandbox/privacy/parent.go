@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/acl"
 	"github.com/dewarhq/dewar/internal/filelock"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/acl"
 )
 
 // Parent is a directory with the volumes of all tasks that have one name or, on a Mesos agent, one

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/nss"
+	"github.com/dewarhq/dewar/sandbox/nss"
 )
 
 // NewOuter creates the outer namespace of the calling unprivileged user. newuidmap looks that user up

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/sandbox/mounts"
 )
 
 // RemoveAll is os.RemoveAll for a directory that a task has written. For an unprivileged user, it also

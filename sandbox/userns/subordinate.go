@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/nss"
+	"github.com/dewarhq/dewar/sandbox/nss"
 )
 
 // subIDEntry is a line of subuid(5) or subgid(5).

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // authenticate identifies the client, and rejects it early if it lacks the role that the route

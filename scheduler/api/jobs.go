@@ -7,11 +7,11 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // hiddenHeader is set on a response about a job whose secrets are hidden. It lists the fields.

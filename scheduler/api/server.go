@@ -10,8 +10,8 @@ import (
 	"runtime"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // Server serves the API. Listen opens its socket, and Serve handles requests.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/mesos/localctl"
 	"github.com/dewarhq/dewar/scheduler/client"
 )
 

@@ -5,8 +5,8 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/roletoken"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/roletoken"
 )
 
 // NewToken generates a token for a user with a role (read, deploy or admin), and the matching

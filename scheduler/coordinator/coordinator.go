@@ -15,8 +15,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/rejecting"
 )

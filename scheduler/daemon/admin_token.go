@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/dewarhq/dewar/internal/admintoken"
+	"github.com/dewarhq/dewar/scheduler/admintoken"
 )
 
 // requireAdminToken closes a node that has neither --tokens nor --insecure. The store must be open,

@@ -17,15 +17,15 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/internal/admintoken"
-	"github.com/dewarhq/dewar/internal/config/flags"
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/internal/mtls"
 	"github.com/dewarhq/dewar/internal/safefile"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/program/config/flags"
+	"github.com/dewarhq/dewar/scheduler/admintoken"
 	"github.com/dewarhq/dewar/scheduler/api"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/dns"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"

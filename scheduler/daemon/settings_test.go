@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dewarhq/dewar/internal/config/flags"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/program/config/flags"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // parseSettings parses flags and an environment as the program does.

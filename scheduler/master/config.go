@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/internal/mesosapi"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/task"
 )

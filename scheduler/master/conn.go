@@ -11,8 +11,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 const maxRedirects = 5

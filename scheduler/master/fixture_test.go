@@ -10,9 +10,9 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
 	"github.com/dewarhq/dewar/local/minimesos"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/idleexecutor"

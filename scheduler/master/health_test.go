@@ -6,8 +6,8 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 func TestReportedHealth(t *testing.T) {

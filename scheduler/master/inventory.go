@@ -13,7 +13,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 

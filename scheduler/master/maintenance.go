@@ -6,7 +6,7 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/leader"
 )
 
 // convertInverseOffers converts inverse offers, with which the master asks frameworks to drain

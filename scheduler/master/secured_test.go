@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/test/support/certs"
 	"github.com/dewarhq/dewar/test/support/idleexecutor"

@@ -14,7 +14,7 @@ import (
 	"github.com/mesos/mesos-go/api/v1/lib/encoding/codecs"
 	"github.com/mesos/mesos-go/api/v1/lib/scheduler"
 
-	"github.com/dewarhq/dewar/internal/mesosapi"
+	"github.com/dewarhq/dewar/mesos/mesosapi"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/resources"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/dewarhq/dewar/internal/text"
-	zkconn "github.com/dewarhq/dewar/internal/zk"
+	zkconn "github.com/dewarhq/dewar/mesos/zk"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -3,8 +3,8 @@ package service
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 

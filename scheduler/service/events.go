@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/scheduler/wording"
 )

@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/oneoff"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/oneoff"
 )
 
 const (

@@ -3,7 +3,7 @@ package service
 import (
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // Users see these states in place of the status of a live task that is not healthy.

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/oneoff"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/query"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/oneoff"
 )
 
 // Jobs lists the jobs whose keys match a pattern, or all jobs if it is empty.

@@ -6,8 +6,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // placeholder replaces a value that is secret as a whole.

@@ -4,9 +4,9 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Every field of a job that can hold free text must declare whether it is secret.

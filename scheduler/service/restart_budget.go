@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/query"
 )
 
 // RestartBudget returns the use of a job's restart budget, or nil if the job has none.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // A message that was stored in log format 2 is shown as it was stored, with the remaining backoff.

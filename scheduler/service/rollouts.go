@@ -5,13 +5,13 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/query"
 	"github.com/dewarhq/dewar/scheduler/wording"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // describeRollout describes the update, rolling restart or other change of a job's instances that is

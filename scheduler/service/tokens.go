@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/dewarhq/dewar/internal/roletoken"
 	"github.com/dewarhq/dewar/internal/safefile"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/scheduler/roletoken"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/query"
 	"github.com/dewarhq/dewar/task"
 )
 

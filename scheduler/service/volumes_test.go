@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // adoptVolume records a volume "data" of an instance of the job in webFile.

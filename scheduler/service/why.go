@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
 	"github.com/dewarhq/dewar/scheduler/place"
+	"github.com/dewarhq/dewar/scheduler/query"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // maxAncestors is the maximum number of earlier tasks reported for an instance. Of several

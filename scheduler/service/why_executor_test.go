@@ -3,7 +3,7 @@ package service
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 func TestExplainOldExecutor(t *testing.T) {

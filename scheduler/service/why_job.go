@@ -1,12 +1,12 @@
 package service
 
 import (
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/leader"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/leader"
+	"github.com/dewarhq/dewar/scheduler/query"
 	"github.com/dewarhq/dewar/scheduler/wording"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // explainJob returns the causes that concern a job as a whole. The job need not exist.

@@ -3,9 +3,9 @@ package service
 import (
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // memoryHint is the advice for a task that needsMemoryHint. Its process may seem to fit in ram, and

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // recentFailureAge is how long a failure is mentioned after its instance has become ready again.

@@ -3,7 +3,7 @@ package service
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // explainOldExecutor returns a cause if the instance's last attempt to start failed because the

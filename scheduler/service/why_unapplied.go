@@ -3,8 +3,8 @@ package service
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // maxNotAppliedCauses is the maximum number of different reports that explainNotApplied returns.

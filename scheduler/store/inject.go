@@ -2,6 +2,6 @@
 
 package store
 
-import "github.com/dewarhq/dewar/internal/scheduler/fsm"
+import "github.com/dewarhq/dewar/scheduler/fsm"
 
 func applyEvent(s *fsm.State, e fsm.Event) fsm.Outcome { return s.Apply(e) }

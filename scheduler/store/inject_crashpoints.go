@@ -2,7 +2,7 @@
 
 package store
 
-import "github.com/dewarhq/dewar/internal/scheduler/fsm"
+import "github.com/dewarhq/dewar/scheduler/fsm"
 
 // applyEvent lets tests of whole programs inject a bug: a kill with the reason "panic" changes
 // the state and then panics.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )

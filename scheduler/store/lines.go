@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // line is one line of a snapshot or backup. Exactly one of its fields is set. The header is the

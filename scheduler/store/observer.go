@@ -1,6 +1,6 @@
 package store
 
-import "github.com/dewarhq/dewar/internal/scheduler/fsm"
+import "github.com/dewarhq/dewar/scheduler/fsm"
 
 // observer is the receiver of the changes of one State.
 type observer struct {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/dewarhq/dewar/internal/serverset"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/mesos/serverset"
 	"github.com/dewarhq/dewar/scheduler/master"
 	"github.com/dewarhq/dewar/task"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -3,7 +3,7 @@ package thrift
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 // 0.15 has stored this note with some reverts.

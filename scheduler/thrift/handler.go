@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/cron"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/scheduler/query"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
+	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/query"
 )
 
 // jobView is a job with the instances that should be running, the only ones that exist in

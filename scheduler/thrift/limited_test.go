@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/service"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 )
 
 // The original of a job has parts that its translation lacks. Each case has one secret, so

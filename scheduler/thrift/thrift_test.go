@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
 	"github.com/dewarhq/dewar/internal/logging"
-	"github.com/dewarhq/dewar/internal/roletoken"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/roletoken"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
 	"github.com/dewarhq/dewar/test/support/updates"

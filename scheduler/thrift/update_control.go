@@ -3,7 +3,7 @@ package thrift
 import (
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 type controlArgs struct {

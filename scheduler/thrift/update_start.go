@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/aurora/codec"
-	"github.com/dewarhq/dewar/internal/aurora/wire"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/mesos/aurora/codec"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 

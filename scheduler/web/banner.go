@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // banner is the box that explains the state of an instance. Its first sentence is the cause.

@@ -3,9 +3,9 @@ package web
 import (
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/test/support/browser"
 	"github.com/dewarhq/dewar/test/support/needs"
 )

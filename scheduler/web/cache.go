@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const (

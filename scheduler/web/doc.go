@@ -1,5 +1,5 @@
 // Package web implements the scheduler's web UI. The shared layout and components are in
-// internal/web.
+// view/web.
 //
 //	/                        unavailable agents, then jobs, unhealthy ones first      jobs.go
 //	/jobs/KEY                instances, why they are not running, releases, schedule  job.go

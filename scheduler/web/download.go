@@ -5,9 +5,9 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // serveDownload streams the complete log of a task.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const (

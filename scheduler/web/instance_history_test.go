@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 func TestHistoryShowsForgottenChangesAsGap(t *testing.T) {

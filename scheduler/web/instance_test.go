@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 

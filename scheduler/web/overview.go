@@ -7,10 +7,10 @@ import (
 	"strconv"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/view/processgraph"
 	"github.com/dewarhq/dewar/view/taskview"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // limitedTable is a table with at most maxRows rows.

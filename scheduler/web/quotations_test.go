@@ -8,10 +8,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/test/support/leaky"
 	"github.com/dewarhq/dewar/test/support/needs"
 )

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	"github.com/dewarhq/dewar/observer/remote"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 const (

@@ -14,12 +14,12 @@ import (
 
 	"github.com/dewarhq/dewar/internal/keyed"
 	"github.com/dewarhq/dewar/internal/mtls"
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/api"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 //go:embed html

@@ -5,13 +5,13 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 	"github.com/dewarhq/dewar/view/jobs"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // updateView is a job update as pages show it.

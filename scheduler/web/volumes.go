@@ -4,12 +4,12 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
-	"github.com/dewarhq/dewar/internal/web"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/format"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // volumeList is the table of volumes on a page.

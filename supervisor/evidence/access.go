@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/acl"
+	"github.com/dewarhq/dewar/sandbox/acl"
 )
 
 // allowRead gives a user read-only access to a directory and to files later created in it. It

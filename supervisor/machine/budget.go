@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // If something that all instances of a job depend on fails, such as a database, their liveness

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // PermissionStep is a transition of a request under a restart budget; see the diagram in

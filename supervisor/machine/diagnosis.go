@@ -1,8 +1,8 @@
 package machine
 
 import (
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // FailureRule identifies the rule that failed a task. It is derived from the state and never

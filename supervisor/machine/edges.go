@@ -3,8 +3,8 @@ package machine
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // A process often needs another one to be in some state before it can work: a server needs its

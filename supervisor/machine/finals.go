@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // A final process often delivers the task's result, as an upload does, so a task with task.RequireFinal

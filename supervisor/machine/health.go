@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Deployments wait for a task to be ready, and service discovery publishes it while it is listed.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // A process that is restarted after every crash keeps its task ACTIVE, and may even pass a check

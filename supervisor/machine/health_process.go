@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // A process that has just been started may be about to crash, so being live is not enough for it

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // crashes returns commands that make n runs of a process fail at once, and fork the next.

@@ -3,8 +3,8 @@ package machine
 import (
 	"cmp"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // Why returns the cause of a kill, also if an earlier release has recorded it.

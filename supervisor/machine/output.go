@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/dewarhq/dewar/internal/health"
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 // ErrorMessage returns one redacted line that quotes the error in the output of a failed run, or "" if

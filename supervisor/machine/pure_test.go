@@ -19,9 +19,9 @@ func TestPure(t *testing.T) {
 		"time", // for time.Duration; see below
 		"github.com/dewarhq/dewar/task",
 		"github.com/dewarhq/dewar/healthcheck/judge", // pure as well
-		"github.com/dewarhq/dewar/internal/logscan",  // pure as well
+		"github.com/dewarhq/dewar/task/logscan",      // pure as well
 		"github.com/dewarhq/dewar/internal/text",     // pure as well
-		"github.com/dewarhq/dewar/internal/health",   // pure as well
+		"github.com/dewarhq/dewar/task/health",       // pure as well
 	}
 	files, err := filepath.Glob("*.go")
 	if err != nil {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // maxListedNames is how many processes a message names; the rest are only counted.

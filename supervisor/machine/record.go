@@ -1,8 +1,8 @@
 package machine
 
 import (
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Instant is a point in time by two clocks. Deadlines use Boot, which never jumps but restarts

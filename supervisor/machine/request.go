@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // A user's request is recorded as a fact, and Decide derives the stops and starts from it. A

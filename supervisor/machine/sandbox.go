@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // The loop enforces limits and freezes processes with cgroups, whose state does not survive a

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // The journals of TestStopsOfOldRelease belong to the worlds of their seeds, so a seed must keep its world.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // maxSentences limits the length of an explanation.

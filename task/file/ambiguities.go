@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/shipped"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/shipped"
 )
 
 // ambiguities returns the settings with which an entry could run the wrong code, or use the wrong data.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/sourceurl"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/sourceurl"
 )
 
 // artifactSpec is an item of artifacts.

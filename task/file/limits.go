@@ -3,8 +3,8 @@ package file
 import (
 	"fmt"
 
-	"github.com/dewarhq/dewar/internal/yamltext"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/yamltext"
 )
 
 // Limits on what this package reads. docs/reference/limits.md lists them.

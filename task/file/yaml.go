@@ -5,8 +5,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/dewarhq/dewar/internal/yamltext"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/yamltext"
 )
 
 const secondDocumentMessage = "multiple YAML documents are not supported: merge them, and use tasks: [...] or jobs: [...] for several of those"

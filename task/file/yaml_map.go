@@ -6,8 +6,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/dewarhq/dewar/internal/yamltext"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/yamltext"
 )
 
 // addFields converts the alternating keys and values of a map. A key of the map itself overrides

@@ -9,8 +9,8 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 	"github.com/mesos/mesos-go/api/v1/lib/executor"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/local/minimesos/link"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // This file is the part of a Mesos agent that a scheduler can observe. The caller holds Cluster.mu.

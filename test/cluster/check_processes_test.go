@@ -7,7 +7,7 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // This file compares what executors report and do with their processes. The other checks can then use

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // checkPlacement checks that no task waits while a host has room for it, and that jobs spread.

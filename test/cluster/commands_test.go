@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/cluster"
 )
 
@@ -40,16 +40,16 @@ func TestQuotaCoversWholeFile(t *testing.T) {
 	run(t, cluster.Config{}, func(f fixture) {
 		f.Dewar("quota", "set", "www", "--cpu", "3")
 		for _, command := range []string{"job run ", "job run --dry-run ", "job create "} {
-			f.expect(cmdutil.ExitConflict, command+f.preferredJobs("db=2 web=1.5"), "with www/prod/web, role www would use 3.5 CPUs, but its quota is 3 CPUs")
+			f.expect(cmdio.ExitConflict, command+f.preferredJobs("db=2 web=1.5"), "with www/prod/web, role www would use 3.5 CPUs, but its quota is 3 CPUs")
 		}
-		f.expect(cmdutil.ExitConflict, "job create "+f.preferredJobs("migrate=2 web=2"), "quota exceeded")
-		f.expect(cmdutil.ExitConflict, "job run "+f.preferredJobs("web=2 migrate=2"), "with www/prod/migrate,")
-		f.expect(cmdutil.ExitUsage, "job status www/prod/db")
+		f.expect(cmdio.ExitConflict, "job create "+f.preferredJobs("migrate=2 web=2"), "quota exceeded")
+		f.expect(cmdio.ExitConflict, "job run "+f.preferredJobs("web=2 migrate=2"), "with www/prod/migrate,")
+		f.expect(cmdio.ExitUsage, "job status www/prod/db")
 
-		f.expect(cmdutil.ExitSuccess, "job run "+f.preferredJobs("db=1.9 migrate=1.1 web=1.1")) // a batch job returns its share
-		f.expect(cmdutil.ExitSuccess, "job run "+f.preferredJobs("db=1.9 migrate=1.1 web=1.1"))
-		f.expect(cmdutil.ExitSuccess, "job run "+f.preferredJobs("db=1 web=1"))
-		f.expect(cmdutil.ExitConflict, "job run "+f.preferredJobs("db=2 web=2"), "would use 4 CPUs")
+		f.expect(cmdio.ExitSuccess, "job run "+f.preferredJobs("db=1.9 migrate=1.1 web=1.1")) // a batch job returns its share
+		f.expect(cmdio.ExitSuccess, "job run "+f.preferredJobs("db=1.9 migrate=1.1 web=1.1"))
+		f.expect(cmdio.ExitSuccess, "job run "+f.preferredJobs("db=1 web=1"))
+		f.expect(cmdio.ExitConflict, "job run "+f.preferredJobs("db=2 web=2"), "would use 4 CPUs")
 		if revision := must(f.Client.JobStatus(f.Context(), "www/prod/db")).Revision; revision != 2 {
 			f.Errorf("db has revision %d, want 2", revision)
 		}
@@ -59,10 +59,10 @@ func TestQuotaCoversWholeFile(t *testing.T) {
 func TestQuotaCountsEveryHost(t *testing.T) {
 	run(t, cluster.Config{Hosts: 3}, func(f fixture) {
 		f.Dewar("quota", "set", "www", "--cpu", "3")
-		f.expect(cmdutil.ExitSuccess, "job run "+f.preferredJobs("daemon=0.5"))
+		f.expect(cmdio.ExitSuccess, "job run "+f.preferredJobs("daemon=0.5"))
 		f.awaitRunning("www/prod/daemon", 3)
-		f.expect(cmdutil.ExitConflict, "job run "+f.preferredJobs("web=1 daemon=0.9"), "would use 3.7 CPUs")
-		f.expect(cmdutil.ExitUsage, "job status "+web)
+		f.expect(cmdio.ExitConflict, "job run "+f.preferredJobs("web=1 daemon=0.9"), "would use 3.7 CPUs")
+		f.expect(cmdio.ExitUsage, "job status "+web)
 	})
 }
 
@@ -70,13 +70,13 @@ func TestKillNowOfRemovedInstance(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", "shutdown_delay: 8m, "+serviceOf(4, "cmdline: serve"))
 		f.Dewar("job", "scale", web, "2")
-		f.expect(cmdutil.ExitSuccess, "job kill --now "+web+"/3")
+		f.expect(cmdio.ExitSuccess, "job kill --now "+web+"/3")
 		time.Sleep(5 * time.Second)
 		if tasks := f.Tasks(web); len(tasks) != 3 || len(f.withStatus(web, "RUNNING")) != 2 {
 			f.Fatalf("%v are alive, want two that run and one that is stopping", tasks)
 		}
-		f.expect(cmdutil.ExitUsage, "job kill --now "+web+"/2,3", "has no instance 3")
-		f.expect(cmdutil.ExitSuccess, "job kill --now "+web+"/1,2")
+		f.expect(cmdio.ExitUsage, "job kill --now "+web+"/2,3", "has no instance 3")
+		f.expect(cmdio.ExitSuccess, "job kill --now "+web+"/1,2")
 		time.Sleep(5 * time.Second)
 		if !f.runsExactly(web, []int{0}) {
 			f.Errorf("%v are alive, want only instance 0", f.Tasks(web))

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/cli/aurora"
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/cluster"
 )
 
@@ -24,8 +24,8 @@ const (
 func TestTaskMessageReadsAlike(t *testing.T) {
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		output, status := f.TryDewar("job", "run", f.JobFile("web", taskOf("cpu: 0.1", overrun)))
-		if status != cmdutil.ExitFailed {
-			f.Errorf("job run exited with status %d, want %d", status, cmdutil.ExitFailed)
+		if status != cmdio.ExitFailed {
+			f.Errorf("job run exited with status %d, want %d", status, cmdio.ExitFailed)
 		}
 		f.wantShown("job run", output)
 		f.wantShownBy("job list", "job status "+web, "job history "+web, "job why "+web, "cluster events --no-follow")
@@ -82,7 +82,7 @@ func TestCanaryAdviceReadsAlike(t *testing.T) {
 	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
 		const config = "instances: 2, update_config: {watch: 0, canary: 1}, "
 		f.create("web", config+cluster.Service(""))
-		f.expect(cmdutil.ExitCanaries, "job run "+f.JobFile("web", config+cluster.Service("", "env: {A: b}")))
+		f.expect(cmdio.ExitCanaries, "job run "+f.JobFile("web", config+cluster.Service("", "env: {A: b}")))
 		f.expect(0, "cluster events --no-follow", shown)
 		if log := f.schedulerLog(); !strings.Contains(log, shown) {
 			f.Errorf("the log lacks %q:\n%s", shown, log)
@@ -139,7 +139,7 @@ func (f fixture) page(path string) string {
 func (f fixture) aurora(args ...string) string {
 	f.Helper()
 	var output bytes.Buffer
-	streams := &cmdutil.IOStreams{Out: &output, ErrOut: &output, Dial: f.Client.Dial}
+	streams := &cmdio.IOStreams{Out: &output, ErrOut: &output, Dial: f.Client.Dial}
 	env := map[string]string{"DEWAR_SCHEDULER": f.Nodes[0].URL, "AURORA_CONFIG_ROOT": f.Dir, "HOME": f.Dir}
 	config := aurora.Config{IO: streams, Getenv: func(name string) string { return env[name] }}
 	if status := aurora.Main(f.Context(), "aurora", args, config); status != 0 {

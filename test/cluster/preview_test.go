@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/schedutil"
+	"github.com/dewarhq/dewar/cli/jobutil"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/cluster"
 )
@@ -79,7 +79,7 @@ func TestDiffsShowValuesOfJobFile(t *testing.T) {
 		f.expect(1, "job diff "+release("v3"), hidden, `env.VERSION: "v1" → "v3"`)
 
 		// The request of another client does not say which values are from an env_file.
-		job := must(schedutil.ReadJob(f.Context(), f.Client, "www/prod/shop"))
+		job := must(jobutil.ReadJob(f.Context(), f.Client, "www/prod/shop"))
 		job.Task.Processes[0].Env["KEY"] = "hunter-v4"
 		must(f.Client.UpdateJob(f.Context(), &job, client.UpdateOptions{}))
 		if out, _ := f.TryDewar("job", "revisions", "--diff", "www/prod/shop"); !strings.Contains(out, "revision 4,") || strings.Contains(out, "hunter") {

@@ -7,8 +7,8 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/test/cluster"
 	"github.com/dewarhq/dewar/test/support/needs"
 )

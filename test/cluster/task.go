@@ -9,9 +9,9 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/local/minimesos/link"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Task is a task as it really is on its host, whatever the scheduler believes. The exported fields

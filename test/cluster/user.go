@@ -14,7 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/dewarhq/dewar/cli"
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 )
 
 // Dewar runs the CLI and returns its output. The test fails unless the exit status is 0.
@@ -34,15 +34,15 @@ func (c *Cluster) TryDewar(args ...string) (output string, status int) {
 	defer cancel()
 	stdin, err := os.Open(os.DevNull)
 	if err != nil {
-		return err.Error(), cmdutil.ExitSystem
+		return err.Error(), cmdio.ExitSystem
 	}
 	defer stdin.Close()
 	var stdout, stderr bytes.Buffer
 	env := map[string]string{"DEWAR_SCHEDULER": strings.Join(c.Client.URLs, ","), "DEWAR_ROOT": c.Dir, "DEWAR_MESOS_ROOT": c.Dir}
-	streams := &cmdutil.IOStreams{In: stdin, Out: &stdout, ErrOut: &stderr, Dial: c.Client.Dial}
+	streams := &cmdio.IOStreams{In: stdin, Out: &stdout, ErrOut: &stderr, Dial: c.Client.Dial}
 	c.Logf("$ dewar %s", strings.Join(args, " "))
 	status = cli.Run(ctx, args, streams, func(name string) string { return env[name] })
-	*streams = cmdutil.IOStreams{} // cobra keeps completion functions forever, and they would keep the cluster
+	*streams = cmdio.IOStreams{} // cobra keeps completion functions forever, and they would keep the cluster
 	return stdout.String() + stderr.String(), status
 }
 

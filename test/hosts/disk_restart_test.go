@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -16,9 +16,9 @@ const nobodyID = 65534
 // wantRestartsRejected checks that a full disk keeps the server, which has this PID, from being stopped.
 func (h *host) wantRestartsRejected(pid int) {
 	h.t.Helper()
-	h.wantText(h.dewar(cmdutil.ExitSystem, "restart", "svc", "main"), "is full", `"dewar stop svc main"`)
-	h.wantText(h.dewar(cmdutil.ExitSystem, "restart", "svc"), "is full", `"dewar stop svc"`)
-	h.dewar(cmdutil.ExitSystem, "run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace", "--detach")
+	h.wantText(h.dewar(cmdio.ExitSystem, "restart", "svc", "main"), "is full", `"dewar stop svc main"`)
+	h.wantText(h.dewar(cmdio.ExitSystem, "restart", "svc"), "is full", `"dewar stop svc"`)
+	h.dewar(cmdio.ExitSystem, "run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace", "--detach")
 	if h.server("old") != pid {
 		h.t.Fatal("the server was stopped")
 	}

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/internal/proc"
 	"github.com/dewarhq/dewar/supervisor/control"
 	"github.com/dewarhq/dewar/task"
@@ -87,7 +87,7 @@ func TestFullDiskRejectsRestart(t *testing.T) {
 		append(replace, "--detach", "--task-id", "svc"),
 		replace,
 	} {
-		h.wantText(h.dewar(cmdutil.ExitSystem, args...), "is full", "task svc was not stopped")
+		h.wantText(h.dewar(cmdio.ExitSystem, args...), "is full", "task svc was not stopped")
 		if h.server("old") != pid {
 			t.Fatalf("dewar %s stopped the server", args)
 		}
@@ -131,11 +131,11 @@ func TestRestartFreesFullDisk(t *testing.T) {
 			if c.noInodes {
 				h.useAllInodes()
 			}
-			h.dewar(cmdutil.ExitSystem, "run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace", "--detach")
+			h.dewar(cmdio.ExitSystem, "run", h.write("new.yaml", h.service("new", "")), "--isolation", "none", "--replace", "--detach")
 			if c.restarts {
 				h.dewar(0, "restart", "svc")
 			} else {
-				h.wantText(h.dewar(cmdutil.ExitSystem, "restart", "svc"), "is full", "dewar stop svc")
+				h.wantText(h.dewar(cmdio.ExitSystem, "restart", "svc"), "is full", "dewar stop svc")
 			}
 			if restarted := h.waitForServer("old") != pid; restarted != c.restarts {
 				t.Errorf("restarted = %t, want %t", restarted, c.restarts)
@@ -168,9 +168,9 @@ func TestStoppedTaskWaitsForSpace(t *testing.T) {
 		status int
 	}{
 		"restart":             {args: []string{"restart", "svc"}},
-		"restart, then stop":  {args: []string{"restart", "svc"}, stop: true, status: cmdutil.ExitConflict},
-		"undo":                {args: undo, status: cmdutil.ExitFailed},
-		"undo with reused ID": {args: append(undo, "--task-id", "svc"), status: cmdutil.ExitFailed},
+		"restart, then stop":  {args: []string{"restart", "svc"}, stop: true, status: cmdio.ExitConflict},
+		"undo":                {args: undo, status: cmdio.ExitFailed},
+		"undo with reused ID": {args: append(undo, "--task-id", "svc"), status: cmdio.ExitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newDiskHost(t, smallTmpfs)
@@ -250,9 +250,9 @@ func TestReadOnlyDisk(t *testing.T) {
 			if regexp.MustCompile(`(?m)^dewar_(process_up|check_healthy|task_listed)\{.* 1$`).MatchString(metrics) {
 				t.Errorf("metrics:\n%s", metrics)
 			}
-			h.dewar(cmdutil.ExitSystem, "wait", "--ready", "--timeout", "200ms", "svc")
+			h.dewar(cmdio.ExitSystem, "wait", "--ready", "--timeout", "200ms", "svc")
 
-			h.wantText(h.dewar(cmdutil.ExitSystem, "stop", "svc"), "the stop cannot be recorded")
+			h.wantText(h.dewar(cmdio.ExitSystem, "stop", "svc"), "the stop cannot be recorded")
 			wait.Until(t, "the sidecar and the shim to exit", func() bool { return h.server("sidecar") == 0 && h.status().Shim == 0 })
 		})
 	}

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/mesos/localctl"
 	"github.com/dewarhq/dewar/test/support/needs"
 )
 

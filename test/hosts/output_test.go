@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -30,8 +30,8 @@ func TestFullDiskFailsCommandThatPrintsOutput(t *testing.T) {
 			cmd := h.command(args...)
 			cmd.Dir = h.dir
 			_, err := cmd.Output()
-			if cmd.ProcessState.ExitCode() != cmdutil.ExitSystem {
-				t.Fatalf("%v, want exit status %d", err, cmdutil.ExitSystem)
+			if cmd.ProcessState.ExitCode() != cmdio.ExitSystem {
+				t.Fatalf("%v, want exit status %d", err, cmdio.ExitSystem)
 			}
 		})
 	}
@@ -49,11 +49,11 @@ func TestLogsFailAfterDroppedOutput(t *testing.T) {
 	h.write("go", "")
 	wait.Until(t, "the logs to be incomplete", func() bool {
 		status, _ := h.try("logs", "svc")
-		return status == cmdutil.ExitSystem
+		return status == cmdio.ExitSystem
 	})
 	h.must(os.Remove(fill))
 	for _, command := range []string{"logs", "tail"} {
-		h.wantText(h.dewar(cmdutil.ExitSystem, command, "svc"), "up\n", "part of the output of main/0 could not be written")
+		h.wantText(h.dewar(cmdio.ExitSystem, command, "svc"), "up\n", "part of the output of main/0 could not be written")
 		h.dewar(0, command, "--lines", "10", "svc")
 	}
 	h.dewar(0, "logs", "--since", "1s", "svc")

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
-	"github.com/dewarhq/dewar/launch"
+	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/launch"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/unkillable"
@@ -77,8 +77,8 @@ func TestRemovalSparesMount(t *testing.T) {
 		t.Errorf("gc counts the share:\n%s", out)
 	}
 	h.wantText(h.gc(0, "--dry-run", "--max-age", "1ms"), "would keep backup", "would remove back ")
-	h.wantText(h.dewar(cmdutil.ExitSystem, "rm", "backup"), h.root+"/backup/sandbox"+mountedText)
-	h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), mountedText)
+	h.wantText(h.dewar(cmdio.ExitSystem, "rm", "backup"), h.root+"/backup/sandbox"+mountedText)
+	h.wantText(h.gc(cmdio.ExitSystem, "--max-age", "1ms"), mountedText)
 	h.wantFiles(h.root+"/back", 0)
 	h.dewar(0, "status", "backup")
 
@@ -94,7 +94,7 @@ func TestRemovalSparesMountWithoutStatx(t *testing.T) {
 	h := newShareHost(t)
 	h.finishTask("backup", h.attachShare(), "")
 	h.failCalls(unix.ENOSYS, loadCallNumber, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_STATX, Jf: 1})
-	h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), mountedText)
+	h.wantText(h.gc(cmdio.ExitSystem, "--max-age", "1ms"), mountedText)
 }
 
 func TestGCDoesNotWaitForShare(t *testing.T) {
@@ -112,7 +112,7 @@ func TestGCDoesNotWaitForShare(t *testing.T) {
 			} else {
 				defer time.AfterFunc(commandTimeout, func() { share.Close(t) }).Stop() // frees a gc that waits
 			}
-			h.wantText(h.gc(cmdutil.ExitSystem, "--max-age", "1ms"), "backup/sandbox"+mountedText, "removed other")
+			h.wantText(h.gc(cmdio.ExitSystem, "--max-age", "1ms"), "backup/sandbox"+mountedText, "removed other")
 			h.wantFiles(h.root+"/other", 0)
 			h.wantFiles(h.root+"/backup/task.json", 1)
 		})
@@ -144,7 +144,7 @@ func TestReplacementSetsMountAside(t *testing.T) {
 	}{
 		"foreground": {},
 		"detached":   {flags: []string{"--detach", "--wait"}},
-		"undo":       {flags: []string{"--detach", "--atomic"}, status: cmdutil.ExitFailed},
+		"undo":       {flags: []string{"--detach", "--atomic"}, status: cmdio.ExitFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newShareHost(t)
@@ -171,7 +171,7 @@ func TestReplacementSetsMountAside(t *testing.T) {
 
 			aside := h.wantFiles(h.root+"/svc+*", 1)[0]
 			h.must(os.Chtimes(aside, time.Time{}, time.Now().Add(-time.Hour)))
-			h.wantText(h.gc(cmdutil.ExitSystem), mountedText)
+			h.wantText(h.gc(cmdio.ExitSystem), mountedText)
 			h.must(unix.Unmount(aside+"/sandbox/my nas", 0))
 			h.gc(0)
 			h.wantFiles(aside, 0)
@@ -218,7 +218,7 @@ func TestVolumeRemovalSparesMountAndLinkTarget(t *testing.T) {
 	h.finishTask("db", "touch a/rows b/rows && cd b && "+h.attachShare(), "storage: [{name: a, size: 1MB}, {name: b, size: 1MB}]")
 	volumes := h.root + "/.storage/db"
 	remove := []string{"volume", "rm", "--local", "--yes", "db"}
-	h.wantText(h.dewar(cmdutil.ExitSystem, remove...), mountedText)
+	h.wantText(h.dewar(cmdio.ExitSystem, remove...), mountedText)
 	h.wantFiles(volumes+"/[ab]/rows", 2)
 
 	moved := h.root + "/.moved"

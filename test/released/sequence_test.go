@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dewarhq/dewar/cli/cmdutil"
+	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
@@ -157,7 +157,7 @@ func (c comparison) run(t *testing.T, steps []step) (remaining []step) {
 		if i == 0 && (want.status != 0 || len(want.workloads.running) == 0) {
 			t.Fatalf("the release did not deploy the workloads:\n%s", want)
 		}
-		if want.status == cmdutil.ExitUsage {
+		if want.status == cmdio.ExitUsage {
 			continue // no script for the release depends on it, and the tree may accept more
 		}
 		got := apply(tree, s)

@@ -15,8 +15,8 @@ import (
 	"github.com/go-zookeeper/zk"
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/task/health"
 	"github.com/dewarhq/dewar/view/taskview"
 )
 

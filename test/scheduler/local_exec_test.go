@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/mesos/localctl"
 )
 
 // runCLI runs dewar against the cluster, and returns its combined output and exit status.

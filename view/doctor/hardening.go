@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/dewarhq/dewar/internal/acl"
-	"github.com/dewarhq/dewar/internal/localctl"
+	"github.com/dewarhq/dewar/mesos/localctl"
+	"github.com/dewarhq/dewar/sandbox/acl"
 )
 
 // checkHardening reports the mount options and modes that keep tasks from using their sandboxes.

@@ -1,8 +1,8 @@
 package jobs
 
 import (
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Message returns a message of the API as people should read it: on one printable line, with the cause of a

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // outputDelimiters are what precedes and follows a line of a task's output in a message for people.

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/logscan"
 	"github.com/dewarhq/dewar/view/format"
 )
 

@@ -2,10 +2,10 @@ package processgraph
 
 import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/view/taskview"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 const maxProcesses = 50

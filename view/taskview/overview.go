@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // Overview describes the processes and checks of a task to a user on another host. An observer sends it

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/logscan"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/format"
 )

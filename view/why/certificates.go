@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/task/logscan"
 	"github.com/dewarhq/dewar/view/format"
 )
 

@@ -5,12 +5,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/shim/client"
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/logscan"
+	"github.com/dewarhq/dewar/task/mask"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/view/taskview"
 )

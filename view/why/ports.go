@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/checkkind"
 	"github.com/dewarhq/dewar/taskdir"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/logscan"
+	"github.com/dewarhq/dewar/task/logscan"
 )
 
 func TestCountRecurrences(t *testing.T) {

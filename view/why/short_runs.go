@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/checkkind"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/checkkind"
 	"github.com/dewarhq/dewar/view/format"
 	"github.com/dewarhq/dewar/view/taskview"
 )

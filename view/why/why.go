@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/text"
 	"github.com/dewarhq/dewar/supervisor/machine"
+	"github.com/dewarhq/dewar/task/mask"
 	"github.com/dewarhq/dewar/taskdir"
 	"github.com/dewarhq/dewar/taskdir/usage"
 	"github.com/dewarhq/dewar/view/format"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/cron"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/task"

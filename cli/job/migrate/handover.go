@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )

@@ -11,7 +11,7 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/task/file"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/aurora/wire"
+	"github.com/dewarhq/dewar/mesos/aurora/wire"
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/task"
 )

@@ -13,8 +13,8 @@ import (
 
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
-	"github.com/dewarhq/dewar/internal/mounts"
 	"github.com/dewarhq/dewar/local/minimesos/link"
+	"github.com/dewarhq/dewar/sandbox/mounts"
 	"github.com/dewarhq/dewar/sandbox/userns"
 )
 

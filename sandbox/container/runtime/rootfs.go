@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/untar"
 	"github.com/dewarhq/dewar/sandbox/container"
+	"github.com/dewarhq/dewar/sandbox/untar"
 )
 
 // openRootFS opens the task's root file system: the configured directory, or the content

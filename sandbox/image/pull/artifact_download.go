@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/internal/retryafter"
-	"github.com/dewarhq/dewar/internal/unpack"
+	"github.com/dewarhq/dewar/sandbox/unpack"
 )
 
 // artifactDownload is an artifact and the file that holds a prefix of it.

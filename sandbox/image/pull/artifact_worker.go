@@ -17,11 +17,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/internal/filelock"
-	"github.com/dewarhq/dewar/internal/sourceurl"
-	"github.com/dewarhq/dewar/internal/unpack"
 	"github.com/dewarhq/dewar/sandbox"
 	"github.com/dewarhq/dewar/sandbox/image"
+	"github.com/dewarhq/dewar/sandbox/unpack"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/task/sourceurl"
 )
 
 // workerParentEnv holds the pid of the process that called runWorker.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/name"
 
-	"github.com/dewarhq/dewar/internal/config"
 	"github.com/dewarhq/dewar/internal/safefile"
+	"github.com/dewarhq/dewar/program/config"
 )
 
 // dockerCertsDir has a directory of CA certificates for each registry.

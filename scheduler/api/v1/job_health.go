@@ -3,7 +3,7 @@ package v1
 import (
 	"strings"
 
-	"github.com/dewarhq/dewar/internal/health"
+	"github.com/dewarhq/dewar/task/health"
 )
 
 // JobHealth summarizes the health of a job's instances.

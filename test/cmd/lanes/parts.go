@@ -19,10 +19,10 @@ type part struct {
 // parts are the values of -part. A package belongs to the first part that lists its directory, or
 // else to the last.
 var parts = []part{
-	{name: "simulation", dirs: []string{"scheduler/...", "internal/scheduler/...", "local/...", "test/cluster", "test/released"}},
+	{name: "simulation", dirs: []string{"scheduler/...", "local/...", "test/cluster", "test/released"}},
 	{name: "cluster", dirs: []string{"test/scheduler", "test/mesos"}},
 	{name: "host", dirs: []string{"test", "test/install", "test/images", "packaging/..."}},
-	{name: "suites", dirs: []string{"test/...", "cli/..."}},
+	{name: "suites", dirs: []string{"test/...", "cli/...", "host/..."}},
 	{name: "units"},
 }
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
 	dewardns "github.com/dewarhq/dewar/scheduler/dns"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/task"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/dewarhq/dewar/internal/web"
 	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
+	"github.com/dewarhq/dewar/view/web"
 )
 
 // liveSite serves pages that show a counter and use the shared scripts.

@@ -9,7 +9,7 @@ import (
 // TestScriptTypes type-checks the pages' scripts against their JSDoc comments.
 func TestScriptTypes(t *testing.T) {
 	tsc := filepath.Join(Tools(t), "node_modules/.bin/tsc")
-	scripts, err := filepath.Glob("../../../internal/web/assets/*.js")
+	scripts, err := filepath.Glob("../../../view/web/assets/*.js")
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("found no scripts (%v)", err)
 	}

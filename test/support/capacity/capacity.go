@@ -4,7 +4,7 @@ package capacity
 import (
 	"math"
 
-	"github.com/dewarhq/dewar/internal/scheduler/fsm"
+	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/place"
 )
 

@@ -14,9 +14,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dewarhq/dewar/internal/logscan"
-	"github.com/dewarhq/dewar/internal/mask"
 	"github.com/dewarhq/dewar/internal/text"
+	"github.com/dewarhq/dewar/task/logscan"
+	"github.com/dewarhq/dewar/task/mask"
 	"github.com/dewarhq/dewar/test/support/soak"
 )
 

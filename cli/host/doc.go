@@ -1,3 +1,0 @@
-// Package host implements the commands that concern this host and its installation of Dewar
-// rather than one task: doctor, gc, upgrade, version and local.
-package host

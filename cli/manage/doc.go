@@ -1,4 +1,0 @@
-// Package manage implements the commands that change a task on this host or act on its
-// processes: stop, kill, start, restart, signal, pause, unpause, resize, snooze, unsnooze,
-// evidence, exec, resume and rm.
-package manage
