@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dewarhq/dewar/cli/taskcmd"
 	"github.com/dewarhq/dewar/host/cmdio"
+	"github.com/dewarhq/dewar/host/resume"
 	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/task"
 	"github.com/dewarhq/dewar/test/support/needs"
@@ -33,7 +33,7 @@ func newSmallShopWithoutVolume(t *testing.T) *shop {
 func (s *shop) findWaitingResumes() (pids []int) {
 	dirs, _ := filepath.Glob("/proc/[0-9]*")
 	for _, dir := range dirs {
-		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), taskcmd.DeferredResumeOperation) {
+		if cmdline, _ := os.ReadFile(dir + "/cmdline"); strings.Contains(string(cmdline), resume.DeferredOperation) {
 			pid, _ := strconv.Atoi(filepath.Base(dir))
 			pids = append(pids, pid)
 		}

@@ -76,7 +76,7 @@ not count as a failure.` + waitNote,
 			if len(args) == 2 {
 				err = opts.restartProcess(cmd.Context(), v, args[1])
 			} else {
-				err = opts.restartTask(args[0], v)
+				err = opts.Controller.Restart(opts.Finder, args[0], v, opts.json)
 			}
 			if err == nil && !opts.json && hasEnvFromFile(v) {
 				deps.IO.Logf(`note: env and env_file keep their original values; to apply changes, use "dewar run --replace"`)

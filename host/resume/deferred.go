@@ -1,4 +1,4 @@
-package taskcmd
+package resume
 
 import (
 	"context"
@@ -19,12 +19,12 @@ import (
 // A resume runs once per boot, and must not hold that up. So if the disk is too full to resume some tasks,
 // the command fails, and leaves one worker for all of them, which waits for space.
 
-// DeferredResumeOperation is the name by which a worker knows DeferredResume.
-const DeferredResumeOperation = "deferred-resume"
+// DeferredOperation is the name by which a worker knows Deferred.
+const DeferredOperation = "deferred-resume"
 
-// DeferredResume resumes tasks of one task root when there is space. It ends when none of them waits any
+// Deferred resumes tasks of one task root when there is space. It ends when none of them waits any
 // more, and at a shutdown.
-type DeferredResume struct {
+type Deferred struct {
 	Tasks  []*deferredTask
 	AtBoot bool // see launch.RequireScopes
 }
@@ -56,7 +56,7 @@ func awaitsResume(dir task.Dir) bool {
 
 // addTask adds a task if its resume has failed with cause for lack of space. It returns cause, joined with
 // any error from deferring.
-func (d *DeferredResume) addTask(dir task.Dir, cause error) error {
+func (d *Deferred) addTask(dir task.Dir, cause error) error {
 	if !lacksSpace(filepath.Dir(string(dir)), cause) || !awaitsResume(dir) {
 		return cause
 	}
@@ -73,7 +73,7 @@ func (d *DeferredResume) addTask(dir task.Dir, cause error) error {
 }
 
 // addUndo is addTask for an undo, and for the resume of its previous task.
-func (d *DeferredResume) addUndo(u *launch.Undo, cause error) error {
+func (d *Deferred) addUndo(u *launch.Undo, cause error) error {
 	if !lacksSpace(filepath.Dir(u.Path), cause) {
 		return cause
 	}
@@ -86,11 +86,11 @@ func (d *DeferredResume) addUndo(u *launch.Undo, cause error) error {
 }
 
 // start starts the worker, unless no task was added.
-func (d *DeferredResume) start(streams *cmdio.IOStreams) error {
+func (d *Deferred) start(streams *cmdio.IOStreams) error {
 	if len(d.Tasks) == 0 {
 		return nil
 	}
-	if err := worker.Call(streams, DeferredResumeOperation, d, nil); err != nil {
+	if err := worker.Call(streams, DeferredOperation, d, nil); err != nil {
 		return err
 	}
 	for _, t := range d.Tasks {
@@ -101,7 +101,7 @@ func (d *DeferredResume) start(streams *cmdio.IOStreams) error {
 
 // Run releases its caller once it no longer depends on that, and then waits. It holds no lock meanwhile, so
 // that other commands can act on the tasks.
-func (d *DeferredResume) Run(ctx context.Context, streams *cmdio.IOStreams) (any, error) {
+func (d *Deferred) Run(ctx context.Context, streams *cmdio.IOStreams) (any, error) {
 	if d.AtBoot {
 		if err := launch.RequireScopes(); err != nil {
 			return nil, err
@@ -132,7 +132,7 @@ func (d *DeferredResume) Run(ctx context.Context, streams *cmdio.IOStreams) (any
 }
 
 // attemptAll tries to resume the tasks, and keeps those that still lack space.
-func (d *DeferredResume) attemptAll(ctx context.Context, c *taskctl.Controller) {
+func (d *Deferred) attemptAll(ctx context.Context, c *taskctl.Controller) {
 	due := slices.DeleteFunc(d.Tasks, (*deferredTask).isSuperseded)
 	stillWaits := make([]bool, len(due))
 	cmdio.Parallel(len(due), func(i int) error {

@@ -1,4 +1,4 @@
-package taskcmd
+package taskctl
 
 import (
 	"context"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/dewarhq/dewar/host/cmdio"
 	"github.com/dewarhq/dewar/host/launch"
-	"github.com/dewarhq/dewar/host/taskctl"
 	"github.com/dewarhq/dewar/host/worker"
 	"github.com/dewarhq/dewar/sandbox/cgroup"
 	"github.com/dewarhq/dewar/task"
@@ -20,32 +19,32 @@ import (
 // RestartOperation is the name by which a worker knows Restart.
 const RestartOperation = "restart"
 
-// restartTask restarts the task that query refers to, of which v is a view.
-func (o *actionOptions) restartTask(query string, v *taskdir.View) error {
-	if err := checkRestartable(v); err != nil && !taskctl.IsFinished(err) { // a replacement may be about to start the next task
+// Restart restarts the task that query refers to, of which v is a view.
+func (c *Controller) Restart(finder *Finder, query string, v *taskdir.View, asJSON bool) error {
+	if err := checkRestartable(v); err != nil && !IsFinished(err) { // a replacement may be about to start the next task
 		return err
 	}
-	if _, err := o.Controller.Programs(); err != nil {
+	if _, err := c.Programs(); err != nil {
 		return err
 	}
 	id := v.ID
 	if query == v.Launch.Task.Name { // it may refer to another task after the wait
 		id = ""
 	}
-	lock, err := o.Controller.LockName(filepath.Dir(string(v.Dir)), v.Launch.Task.Name, id)
+	lock, err := c.LockName(filepath.Dir(string(v.Dir)), v.Launch.Task.Name, id)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
-	v, err = o.Finder.ViewActive(query)
+	v, err = finder.ViewActive(query)
 	if err != nil {
 		return err
 	}
 	if err := checkRestartable(v); err != nil {
 		return err
 	}
-	o.Controller.WarnIfNested(v.ID)
-	return worker.Call(o.IO, RestartOperation, &Restart{Dir: v.Dir, JSON: o.json}, nil, lock)
+	c.WarnIfNested(v.ID)
+	return worker.Call(c.IO, RestartOperation, &Restart{Dir: v.Dir, JSON: asJSON}, nil, lock)
 }
 
 // checkRestartable returns an error unless a task can be stopped and then started again.
@@ -56,19 +55,19 @@ func checkRestartable(v *taskdir.View) error {
 	case v.Quarantine != nil:
 		return cmdio.ConflictError(fmt.Errorf("cannot restart task %s: %s", v.ID, v.Condition()))
 	}
-	if err := taskctl.CheckLaunch(v); err != nil {
+	if err := CheckLaunch(v); err != nil {
 		return cmdio.ConflictError(fmt.Errorf("cannot restart task %s: %w", v.ID, err))
 	}
 	if err := launch.CheckOwner(v.Dir); err != nil {
 		return err
 	}
-	if err := taskctl.CheckOutside(v); err != nil {
+	if err := CheckOutside(v); err != nil {
 		return err
 	}
-	if err := taskctl.CheckActive(v); err != nil && !v.State.EndedByShutdown() {
+	if err := CheckActive(v); err != nil && !v.State.EndedByShutdown() {
 		return fmt.Errorf(`%w; use "dewar start %s" to start it again`, err, v.ID)
 	}
-	return taskctl.CheckSpaceForRestart(v)
+	return CheckSpaceForRestart(v)
 }
 
 // Restart is the part of "dewar restart" that runs in a worker.
@@ -79,7 +78,7 @@ type Restart struct {
 
 // Run stops the task the way a host shutdown does, and resumes it.
 func (r *Restart) Run(ctx context.Context, streams *cmdio.IOStreams) (_ any, err error) {
-	controller := &taskctl.Controller{IO: streams, Getenv: os.Getenv}
+	controller := &Controller{IO: streams, Getenv: os.Getenv}
 	if err := launch.EnterScope(ctx, launch.IsolationAuto, cgroup.Weights{}); err != nil { // the caller's unit may be stopped
 		streams.Debugf("%v", err)
 	}
@@ -88,29 +87,29 @@ func (r *Restart) Run(ctx context.Context, streams *cmdio.IOStreams) (_ any, err
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, pending.Close()) }()
-	controller.Turn = &taskctl.Turn{NameLocks: worker.Locks(ctx), Marks: func() []*launch.Pending { return []*launch.Pending{pending} }}
-	stop := taskctl.KillOptions{Reason: health.RestartReason, Cause: health.KillCause{Kind: health.KillForRestart}, Shutdown: true}
+	controller.Turn = &Turn{NameLocks: worker.Locks(ctx), Marks: func() []*launch.Pending { return []*launch.Pending{pending} }}
+	stop := KillOptions{Reason: health.RestartReason, Cause: health.KillCause{Kind: health.KillForRestart}, Shutdown: true}
 	if err := controller.StopBeforeStart(ctx, r.Dir, stop); err != nil {
 		return nil, err
 	}
 	if err := controller.Retry(ctx, func() error { return reactivate(ctx, controller, pending) }); err != nil {
 		return nil, err
 	}
-	return nil, controller.ResumePending(ctx, r.Dir, taskctl.RequestTimeout, r.JSON)
+	return nil, controller.ResumePending(ctx, r.Dir, RequestTimeout, r.JSON)
 }
 
 // reactivate makes a task that a restart has stopped active again, unless its mark is canceled.
-func reactivate(ctx context.Context, c *taskctl.Controller, pending *launch.Pending) error {
+func reactivate(ctx context.Context, c *Controller, pending *launch.Pending) error {
 	dir := pending.Dir
 	if err := c.StopSupervisor(ctx, dir); err != nil {
 		return err
 	}
 	reset := func() error {
-		v, err := taskctl.ReadComplete(dir)
+		v, err := ReadComplete(dir)
 		if err != nil || !v.State.EndedByShutdown() {
 			return err // Resume reports a task that has finished for another reason
 		}
-		return taskctl.WrapLaunchError(launch.Reset(dir))
+		return WrapLaunchError(launch.Reset(dir))
 	}
-	return c.RetryWhileLocked(ctx, dir, func() error { return taskctl.Switch(filepath.Dir(string(dir)), reset, pending) })
+	return c.RetryWhileLocked(ctx, dir, func() error { return Switch(filepath.Dir(string(dir)), reset, pending) })
 }
