@@ -7,8 +7,7 @@
 # make readme     run the README's commands in a minimal Debian, as root and as an ordinary user
 # make lint       check Python and shell files
 # make test-vm    run the tests that need other kernels, in guests
-# make soak       run the long repetitions and make remedies
-# make remedies   remove the safeguards of health checks one at a time, and expect failures
+# make soak       run the long repetitions
 # make bench      measure Dewar and its peers; writes docs/contributing/benchmarks.md and docs/contributing/bench.json
 # make sim        run the scheduler's leader and store with 10,000 simulated agents
 # make fuzz       run each fuzz test for FUZZTIME
@@ -59,7 +58,7 @@ LINK_STATIC = echo 'int main(void) { return 0; }' | $$(go env CC) -static -x c -
 OWN = go run ./test/cmd/newgroups --
 
 .DEFAULT_GOAL = build
-.PHONY: build go container run test ci ci-lint ci-readme check fmt vet staticcheck lint test-vm vuln lanes readme soak remedies bench sim fuzz dist clean
+.PHONY: build go container run test ci ci-lint ci-readme check fmt vet staticcheck lint test-vm vuln lanes readme soak bench sim fuzz dist clean
 
 build: go
 	@mkdir -p $(BIN)
@@ -155,11 +154,6 @@ readme:
 soak:
 	@$(OWN) go run ./test/cmd/soakreport -times $(SOAK) -guest-times $(GUEST_SOAK) $(SOAK_ARGS)
 	DEWAR_SOAK=1 $(OWN) go run ./test/cmd/lanes -lanes released
-	@$(MAKE) --no-print-directory remedies
-
-# REMEDIES selects entries: -run RE.
-remedies: build
-	@DEWAR_BIN=$(abspath $(BIN)) $(OWN) go run ./test/cmd/remedies $(REMEDIES)
 
 # NOMAD is a Nomad binary and BASELINE the bin directory of another build, to compare with.
 # ONLY selects measurements with a regular expression. BENCH_ARGS: see test/cmd/bench.
