@@ -21,14 +21,13 @@ type declarations struct {
 
 // testDecl is what one test function declares.
 type testDecl struct {
-	name      string
-	repeat    needs.Lanes
-	systemd   bool
-	install   bool
-	user      bool
-	fullCheck bool
-	smoke     bool
-	subtests  []string // the subtests to run, such as those of a smoke test; empty means all
+	name     string
+	repeat   needs.Lanes
+	systemd  bool
+	install  bool
+	user     bool
+	smoke    bool
+	subtests []string // the subtests to run, such as those of a smoke test; empty means all
 }
 
 var laneSets = map[string]needs.Lanes{
@@ -113,8 +112,6 @@ func (s *scanner) scanCall(call *ast.CallExpr) {
 		s.test.systemd = true
 	case "User":
 		s.test.user = true
-	case "FullCheck":
-		s.test.fullCheck = true
 	case "Lane":
 		s.test.install = true
 	case "Smoke":

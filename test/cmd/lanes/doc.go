@@ -41,8 +41,8 @@
 // the short unit tests and the quick tests or smoke tests of the integration packages, and
 // prints how many tests it has omitted in each top-level directory.
 //
-// With -ci, it omits some lanes and the tests that call needs.FullCheck, narrows the user lane and
-// the last release's (ci.go), and prints what it has left to make check. -part selects one of
+// With -ci, it omits some lanes and the tests that call needs.FullCheck, narrows the user lane
+// (ci.go), and prints what it has left to make check. -part selects one of
 // the sets of packages into which make ci can be divided (parts.go).
 //
 // # Users

@@ -66,12 +66,6 @@ func (p *planner) releasedLanesIn(source string, release programs.Release) ([]*l
 	l.accept = func(t testID, output string) bool {
 		return differences.Accept(strings.TrimPrefix(t.String(), prefix), output)
 	}
-	if p.opts.ci {
-		if err := p.narrowReleasedLane(l, prefix); err != nil {
-			return nil, err
-		}
-	}
-	// The edits come last, or the tests that they touch would count as different from the tree's.
 	if err := differences.Apply(source); err != nil {
 		return nil, err
 	}

@@ -86,8 +86,7 @@ const CIEnv = "DEWAR_TEST_CI"
 // ReasonFullCheck is the skip reason of the tests that make ci leaves to make check.
 const ReasonFullCheck = Prefix + "make check"
 
-// FullCheck skips t in make ci. It is for expensive tests of what rarely breaks. If the test
-// function itself calls it, make ci also omits the last release's version of the test.
+// FullCheck skips t in make ci. It is for expensive tests of what rarely breaks.
 func FullCheck(t testing.TB) {
 	t.Helper()
 	if os.Getenv(CIEnv) == "1" {
