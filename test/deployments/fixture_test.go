@@ -21,7 +21,6 @@ type platform struct {
 	bin       string
 	env       []string
 	isCluster bool
-	hasWatch  bool // "dewar run" has the flag
 	services  atomic.Int64
 }
 
@@ -35,8 +34,6 @@ func newHost(t *testing.T, bin string) *platform {
 		"DEWAR_MESOS_ROOT=" + filepath.Join(dir, "mesos"),
 		"DEWAR_IMAGES=" + filepath.Join(dir, "images"),
 	}
-	_, help := p.dewar("run", "--help")
-	p.hasWatch = strings.Contains(help, "--watch")
 	return p
 }
 
@@ -120,10 +117,7 @@ func (s *service) prepare(version string, r release, opts options) (args []strin
 	if s.isCluster {
 		return []string{"job", "run", "--atomic", file}
 	}
-	args = []string{"run", "--detach", "--replace", "--atomic", "--timeout", timeout, file}
-	if s.hasWatch {
-		args = append(args, "--watch", watch)
-	}
+	args = []string{"run", "--detach", "--replace", "--atomic", "--timeout", timeout, "--watch", watch, file}
 	if strings.Contains(string(r), "http") {
 		args = append(args, "--port", fmt.Sprint("http=", s.port))
 	}

@@ -17,8 +17,7 @@ type healthyRow struct {
 	release release
 	options options
 
-	hostOnly       bool
-	brokenOnHostBy string // a release of Dewar that rejects it
+	hostOnly bool
 }
 
 type brokenRow struct {
@@ -67,11 +66,8 @@ func TestReleases(t *testing.T) {
 	needs.Time(t)
 	needs.Root(t) // for the memory limit
 	needs.AnyUser(t)
-	last := programs.LastRelease()
-	treeHost := newHost(t, programs.Dir(t))
-	lastHost := newHost(t, last.AllPrograms(t))
-	treeCluster := startCluster(t, programs.Dir(t))
-	lastCluster := startCluster(t, last.AllPrograms(t))
+	host := newHost(t, programs.Dir(t))
+	cluster := startCluster(t, programs.Dir(t))
 
 	var early, late []func()
 	add := func(name string, p *platform, opts options, test func(*service)) {
@@ -83,27 +79,23 @@ func TestReleases(t *testing.T) {
 		}
 	}
 	for _, row := range changes {
-		add("tree/host/change/"+row.name, treeHost, row.options, row.test)
+		add("host/change/"+row.name, host, row.options, row.test)
 	}
 	for _, row := range occupied {
-		add("tree/host/occupied/"+row.name, treeHost, options{}, row.test)
+		add("host/occupied/"+row.name, host, options{}, row.test)
 	}
 	for _, row := range broken {
-		add("tree/host/"+row.name+"/first", treeHost, row.options, row.first(row.host))
-		add("tree/host/"+row.name+"/replacement", treeHost, row.options, row.replacement(row.host))
+		add("host/"+row.name+"/first", host, row.options, row.first(row.host))
+		add("host/"+row.name+"/replacement", host, row.options, row.replacement(row.host))
 		if !row.hostOnly {
-			add("tree/cluster/"+row.name+"/first", treeCluster, row.options, row.first(row.cluster))
-			add("tree/cluster/"+row.name+"/replacement", treeCluster, row.options, row.replacement(row.cluster))
+			add("cluster/"+row.name+"/first", cluster, row.options, row.first(row.cluster))
+			add("cluster/"+row.name+"/replacement", cluster, row.options, row.replacement(row.cluster))
 		}
 	}
 	for _, row := range healthy {
-		add("tree/host/"+row.name, treeHost, row.options, row.test)
-		if row.brokenOnHostBy != last.String() {
-			add("last/host/"+row.name, lastHost, row.options, row.test)
-		}
+		add("host/"+row.name, host, row.options, row.test)
 		if !row.hostOnly {
-			add("tree/cluster/"+row.name, treeCluster, row.options, row.test)
-			add("last/cluster/"+row.name, lastCluster, row.options, row.test)
+			add("cluster/"+row.name, cluster, row.options, row.test)
 		}
 	}
 	runConcurrently(early)

@@ -83,10 +83,9 @@ var healthy = []healthyRow{
 	},
 	{name: "batch task", release: "{name: report, cmdline: app sleep=2s work-once}", options: options{batch: true}},
 	{
-		name:           "batch task with a check",
-		release:        "{name: report, restart: on-failure, cmdline: app work-once, check: {file: {path: progress, max_age: 1h}, " + patient + "}}",
-		options:        options{batch: true},
-		brokenOnHostBy: "5649243",
+		name:    "batch task with a check",
+		release: "{name: report, restart: on-failure, cmdline: app work-once, check: {file: {path: progress, max_age: 1h}, " + patient + "}}",
+		options: options{batch: true},
 	},
 	{name: "step that needs its retries", release: filledServer},
 	{name: "step that rejects a newer schema", release: migratedServer},
