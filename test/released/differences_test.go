@@ -105,7 +105,7 @@ func TestInvalidDifferences(t *testing.T) {
 		"step: Who is affected, " + failures: "is in 0",
 		"step: from 0.0, " + failures:        "is in 0",
 
-		"reworded: a, failures: [{test: test/released TestSameCommandsOnHost, match: status 1}]": "compares no messages",
+		"reworded: a, failures: [{test: test/released TestSameSurroundings, match: status 1}]": "compares no messages",
 
 		"reworded: a, failures: [{test: TestDeploy, match: status 1}]":                 "invalid test",
 		"reworded: a, failures: [{test: test TestDeploy, match: '('}]":                 "missing closing )",

@@ -8,11 +8,8 @@
 //
 // Behavior is compared in two ways:
 //
-//   - test/cmd/lanes runs the release's own black-box tests against the tree's programs. In make ci,
-//     it runs only the DistinctTests.
-//   - TestSameCommandsOnHost and TestSameCommandsOnCluster give a script and random commands to both
-//     versions. They compare the exit statuses, the workloads that run afterward, and the
-//     environment and directories that those get.
+//   - In make check, test/cmd/lanes runs the release's own black-box tests against the tree's programs.
+//   - TestSameSurroundings compares the environment, limits and directories that workloads get.
 //
 // Both fail on any difference that differences.yaml does not declare.
 package released

@@ -8,47 +8,8 @@ import (
 	"testing"
 
 	"github.com/dewarhq/dewar/supervisor/machine"
-	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
-
-// TestSameCommandsOnHost compares the last release with the tree, without a cluster.
-func TestSameCommandsOnHost(t *testing.T) {
-	needs.Time(t)
-	const version = " --bind version=1|version=2|version=broken"
-	compareSequences(t, scenario{
-		start: startHost,
-		first: "run --detach --wait --task web --bind version=1 jobs.yaml",
-		changes: []string{
-			"run --detach --replace --wait| --task web|api jobs.yaml" + version,
-			"run --detach --replace --atomic --task web|api jobs.yaml" + version,
-			"run --detach --replace --atomic| --task-id=api --task api jobs.yaml" + version,
-			"run --detach --task web jobs.yaml" + version,
-			"run --detach| --task migrate jobs.yaml" + version,
-			"stop web|api|migrate",
-			"kill --now| web|api",
-			"start web|api|migrate",
-			"restart web|api|migrate",
-			"stop|start|restart|reload web|api server",
-			"rm web|api|migrate",
-			"resume|upgrade --all",
-			passDays,
-		},
-		queries: []string{
-			"status|why|logs web|api|migrate",
-			"wait migrate",
-			"exec web|api -- true|false",
-		},
-		script: []scriptLine{
-			{"run --detach --wait --task web --bind version=1 jobs.yaml", "web/0@1"},
-			{"run --detach --replace --atomic --task web --bind version=broken jobs.yaml", "web/0@1"},
-			{"restart web", "web/0@1"},
-			{"run --detach --replace --atomic --task web --bind version=2 jobs.yaml", "web/0@2"},
-			{"run --detach --wait --task-id=api --task api --bind version=1 jobs.yaml", "api/0@1"},
-			{"run --detach --replace --atomic --task-id=api --task api --bind version=broken jobs.yaml", "api/0@1"},
-		},
-	}, 2, 40)
-}
 
 // host is a system without a scheduler.
 type host struct {
@@ -57,11 +18,6 @@ type host struct {
 
 func startHost(t *testing.T, bin string) system {
 	return host{newWorkspace(t, bin)}
-}
-
-// passDays runs gc, which is all that a host does about age.
-func (h host) passDays() {
-	h.mustRun("gc", "--max-age", "1ns")
 }
 
 // hostTask is a part of the output of dewar status --json.

@@ -34,19 +34,48 @@ func (w *workspace) parseSurroundings(text string) []string {
 	return strings.Split(strings.TrimSpace(text), "\n")
 }
 
-// checkSurroundings fails for each line that only one of the versions has, unless that is declared for test.
-func checkSurroundings(t *testing.T, differences Differences, test string, release, tree []string) {
+// checkSurroundings fails for each line that only one of the versions has, unless that is declared.
+func checkSurroundings(t *testing.T, release, tree []string) {
 	t.Helper()
+	differences := loadDifferences(t)
 	checkSubset := func(version string, lines, others []string) {
 		for _, line := range lines {
 			report := fmt.Sprintf("only in the %s: %s", version, line)
-			if !slices.Contains(others, line) && !differences.Accept(test, report) {
+			if !slices.Contains(others, line) && !differences.Accept(comparisonPrefix+t.Name(), report) {
 				t.Errorf("this difference is not declared in %s: %s", DifferencesFile, report)
 			}
 		}
 	}
 	checkSubset("release", release, tree)
 	checkSubset("tree", tree, release)
+}
+
+// Workloads get the same environment, limits and directories as with the last release.
+func TestSameSurroundings(t *testing.T) {
+	needs.Time(t)
+	tests := map[string]struct {
+		start   func(*testing.T, string) system
+		command string
+	}{
+		"host":    {startHost, "run --detach --wait --task web --bind version=1 jobs.yaml"},
+		"cluster": {startCluster, "job run --bind version=1 jobs.yaml"},
+	}
+	for name, tt := range tests {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			describe := func(bin string) []string {
+				sys := tt.start(t, bin)
+				defer sys.stop()
+				sys.mustRun(strings.Fields(tt.command)...)
+				return sys.settle().surroundings
+			}
+			want := describe(programs.LastRelease().AllPrograms(t))
+			if len(want) == 0 {
+				t.Fatal("the release has started no workload")
+			}
+			checkSurroundings(t, want, describe(programs.Dir(t)))
+		})
+	}
 }
 
 // TestSameSurroundingsInIsolation also compares PID 1, which is one of Dewar's programs only with pid: private.
@@ -64,5 +93,5 @@ func TestSameSurroundingsInIsolation(t *testing.T) {
 	}
 	want := describe(programs.LastRelease().AllPrograms(t))
 	t.Logf("the release's surroundings:\n%s", strings.Join(want, "\n"))
-	checkSurroundings(t, loadDifferences(t), comparisonPrefix+t.Name(), want, describe(programs.Dir(t)))
+	checkSurroundings(t, want, describe(programs.Dir(t)))
 }

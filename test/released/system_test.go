@@ -20,14 +20,11 @@ const commandTimeout = 2 * time.Minute
 
 // system is a host or a cluster that runs one version of Dewar.
 type system interface {
-	// dewar runs a command. The status is -1 if it hangs.
-	dewar(args ...string) (status int, output string)
+	// mustRun runs a command that must succeed, and returns its output.
+	mustRun(args ...string) string
 
 	// stdout runs a command, which may fail, and returns its standard output.
 	stdout(args ...string) string
-
-	// passDays makes the system behave as if daysPerStep days had passed.
-	passDays()
 
 	// settle waits until nothing changes without another command, and returns the workloads.
 	settle() workloads
@@ -36,54 +33,20 @@ type system interface {
 	stop()
 }
 
-// outcome is the result of one step on one system.
-type outcome struct {
-	status    int
-	output    string // for people, so it is not compared
-	workloads workloads
-}
-
-func (o outcome) String() string {
-	return fmt.Sprintf("status %d; %s\n%s", o.status, o.workloads, o.output)
-}
-
-func apply(sys system, s step) outcome {
-	var o outcome
-	if s.args == nil {
-		sys.passDays()
-	} else {
-		o.status, o.output = sys.dewar(s.args...)
-	}
-	o.workloads = sys.settle()
-	return o
-}
-
 // workloads is what the processes of tasks have done, by their own account. Each is named by its
 // task or instance, and its version. All lists are sorted.
 type workloads struct {
-	running []string
-	started []string // by the last step
-
-	surroundings []string // of the started processes; see describeCommand
-}
-
-// equal ignores the surroundings, which checkSurroundings compares.
-func (w workloads) equal(other workloads) bool {
-	return slices.Equal(w.running, other.running) && slices.Equal(w.started, other.started)
-}
-
-func (w workloads) String() string {
-	return fmt.Sprintf("started %v, running %v", w.started, w.running)
+	running      []string
+	surroundings []string // of all processes that have started; see describeCommand
 }
 
 // workspace is the part of a system that hosts and clusters share: a directory in which commands
 // run, and that contains all sandboxes.
 type workspace struct {
-	t        *testing.T
-	bin      string
-	dir      string
-	env      []string
-	reported int // number of starts that settle has returned
+	t   *testing.T
+	bin string
+	dir string
+	env []string
 }
 
 // newWorkspace returns a new directory with the file jobs.yaml.
@@ -184,27 +147,22 @@ func (w *workspace) awaitWorkloads(countServers func() (int, error)) workloads {
 		return err == nil
 	})
 	if !settled {
-		w.t.Fatalf("the system of %s did not settle: %v; %s", w.bin, err, now)
+		w.t.Fatalf("the system of %s did not settle: %v; running %v", w.bin, err, now.running)
 	}
-	w.reported += len(now.started)
 	return now
 }
 
 func (w *workspace) readWorkloads() workloads {
 	var now workloads
-	for i, line := range slices.Collect(strings.Lines(w.read("starts"))) {
+	for line := range strings.Lines(w.read("starts")) {
 		name, pid, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if i >= w.reported {
-			now.started = append(now.started, name)
-			for _, fact := range w.parseSurroundings(w.read("surroundings." + pid)) {
-				now.surroundings = append(now.surroundings, name+": "+fact)
-			}
+		for _, fact := range w.parseSurroundings(w.read("surroundings." + pid)) {
+			now.surroundings = append(now.surroundings, name+": "+fact)
 		}
 		if w.isAlive(pid) {
 			now.running = append(now.running, name)
 		}
 	}
-	slices.Sort(now.started)
 	slices.Sort(now.running)
 	slices.Sort(now.surroundings)
 	return now

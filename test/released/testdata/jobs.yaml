@@ -1,6 +1,6 @@
-# The workloads of the sequences. Each process saves its surroundings with the command DESCRIBE, and then
+# The workloads of the comparisons. Each process saves its surroundings with the command DESCRIBE, and then
 # records its name, version and pid in the file STARTS. With the version "broken", the migration and the
-# first step of each service fail. With "broken-api", only that of api does.
+# first step of each service fail.
 jobs:
   - name: migrate
     role: www
@@ -37,7 +37,7 @@ jobs:
       resources: *small
       processes:
         - name: prepare
-          cmdline: test {{version}} != broken && test {{version}} != broken-api
+          cmdline: test {{version}} != broken
         - name: server
           cmdline: trap '' HUP; DESCRIBE; echo api/{{mesos.instance}}@{{version}} $$ >>STARTS; exec sleep 1000
           after: [prepare]
