@@ -27,6 +27,7 @@ func TestAgentRestarts(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	f.waitForState("web", mesos.TASK_RUNNING, 30*time.Second)
+	f.waitForRun("web", "server")
 	for len(f.liveProcesses()) == 1 && len(f.states("web")) < 3 {
 		f.kill("web", time.Second) // a KILL may be lost, and the scheduler repeats it
 		time.Sleep(100 * time.Millisecond)

@@ -38,6 +38,7 @@ func TestUnreachableAgent(t *testing.T) {
 	})
 	f.launch(f.task("web", process("server", f.recordRun("web", "server")+"sleep 1000")))
 	f.waitForState("web", mesos.TASK_RUNNING, 30*time.Second)
+	f.waitForRun("web", "server")
 	thaw := f.cluster.Minimesos().Freeze(0)
 	f.waitForState("web", mesos.TASK_UNREACHABLE, 30*time.Second)
 	thaw()
