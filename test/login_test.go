@@ -42,9 +42,6 @@ func TestLogin(t *testing.T) {
 	})
 	for _, user := range []string{"root", readerUser} {
 		t.Run(user, func(t *testing.T) {
-			if user == "root" {
-				needs.FullCheck(t)
-			}
 			t.Parallel() // the pages often wait
 			for _, page := range singleHostPages(t) {
 				t.Run(page.name, func(t *testing.T) {

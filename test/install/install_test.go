@@ -12,7 +12,6 @@ import (
 )
 
 func TestInstall(t *testing.T) {
-	needs.FullCheck(t)
 	needs.Lane(t, "install")
 	dist := buildPackages(t)
 	t.Run("rpm", func(t *testing.T) { testRPM(t, dist) })

@@ -24,7 +24,6 @@ const ownGuestEnv = "DEWAR_TEST_OWN_GUEST"
 // TestSystemdHost runs the package's units next to a cluster. It has a guest to itself, because it
 // starts a shutdown.
 func TestSystemdHost(t *testing.T) {
-	needs.FullCheck(t)
 	needs.Lane(t, "install")
 	if _, err := os.Stat("/run/dewar-vm"); err != nil || os.Getenv(ownGuestEnv) == "" {
 		needs.Program(t, "qemu-system-x86_64")

@@ -126,6 +126,7 @@ func (s *scanner) scanPackage(lit *ast.CompositeLit) {
 	flags := map[string]*bool{
 		"Alone":       &s.pkg.Alone,
 		"AnyUser":     &s.pkg.AnyUser,
+		"FullCheck":   &s.pkg.FullCheck,
 		"Integration": &s.pkg.Integration,
 		"NoRace":      &s.pkg.NoRace,
 	}

@@ -19,7 +19,7 @@
 // # Lanes
 //
 //	root                    all packages with the race detector, except NoRace and Alone ones
-//	programs                the NoRace packages
+//	programs                the packages that run without it
 //	alone                   the Alone packages, when the other lanes have finished
 //	user                    packages that use the programs or call needs.User, as nobody
 //	released                the last release's tests, against the tree's programs
@@ -41,9 +41,9 @@
 // the short unit tests and the quick tests or smoke tests of the integration packages, and
 // prints how many tests it has omitted in each top-level directory.
 //
-// With -ci, it omits some lanes and the tests that call needs.FullCheck, narrows the user lane
-// (ci.go), and prints what it has left to make check. -part selects one of
-// the sets of packages into which make ci can be divided (parts.go).
+// With -ci, it omits some lanes and what is declared as FullCheck, narrows the user lane (ci.go), and
+// uses the race detector only for packages with goroutines (concurrency.go). It prints what it has left
+// to make check. -part selects one of the sets of packages into which make ci can be divided (parts.go).
 //
 // # Users
 //

@@ -156,10 +156,10 @@ func (p *planner) summarize(lanes []results, missing missingLanes) (ok bool, err
 	}
 	ok = report(&summary, lanes, missing, p.flaky)
 	if !missing.partial {
-		reportTotal(&summary, p.packages, lanes)
+		reportTotal(&summary, slices.Concat(p.packages, p.left), lanes)
 	}
 	if p.opts.ci {
-		reportLeftToFullCheck(&summary, p.tree, p.packages, lanes)
+		p.reportLeftToFullCheck(&summary, lanes)
 	}
 	printf(os.Stdout, "%s", &summary)
 	if p.opts.summaryFile == "" {

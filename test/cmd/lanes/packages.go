@@ -19,17 +19,20 @@ import (
 type testPackage struct {
 	ImportPath   string
 	Dir          string
+	Imports      []string
+	GoFiles      []string
 	TestGoFiles  []string
 	XTestGoFiles []string
 
-	declared  declarations
-	testBytes int64 // total size of its test files
+	declared   declarations
+	testBytes  int64 // total size of its test files
+	concurrent bool  // see isConcurrent
 }
 
 // loadPackages returns the matching packages that have tests. Those likely to take longest
 // come first, so that they start early: integration packages, and larger before smaller.
 func loadPackages(tree string, patterns []string) ([]*testPackage, error) {
-	out, err := goTool(tree, append([]string{"list", "-json=ImportPath,Dir,TestGoFiles,XTestGoFiles"}, patterns...)...)
+	out, err := goTool(tree, append([]string{"list", "-json=ImportPath,Dir,Imports,GoFiles,TestGoFiles,XTestGoFiles"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +57,7 @@ func loadPackages(tree string, patterns []string) ([]*testPackage, error) {
 	return append(integration, unit...), nil
 }
 
-func (p *testPackage) scan() error {
+func (p *testPackage) scan() (err error) {
 	for _, name := range slices.Concat(p.TestGoFiles, p.XTestGoFiles) {
 		path := filepath.Join(p.Dir, name)
 		info, err := os.Stat(path)
@@ -66,7 +69,8 @@ func (p *testPackage) scan() error {
 			return err
 		}
 	}
-	return nil
+	p.concurrent, err = p.isConcurrent()
+	return err
 }
 
 // dependsOnUser reports whether the package's tests are worth repeating as an ordinary user.

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// part is a set of packages whose lanes take about a quarter of an hour on two cores in make ci.
+// part is a set of packages whose lanes take at most ten minutes on two cores in make ci.
 // Parts divide the packages and not the lanes, so that each can still check that every test has run
 // in some lane.
 type part struct {

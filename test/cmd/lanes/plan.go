@@ -26,11 +26,12 @@ const (
 // planner creates the lanes of one run.
 type planner struct {
 	opts     options
-	workDir  string // temporary, readable by all users
-	tree     string // the module's root
-	bin      string // the directory of the programs
-	ownsBin  bool   // bin is a copy for this run, so no other process uses it
-	packages []*testPackage
+	workDir  string         // temporary, readable by all users
+	tree     string         // the module's root
+	bin      string         // the directory of the programs
+	ownsBin  bool           // bin is a copy for this run, so no other process uses it
+	packages []*testPackage // those to run
+	left     []*testPackage // those that make ci leaves to make check
 	flaky    flakyList
 }
 
@@ -55,6 +56,9 @@ func newPlanner(workDir string, opts options) (*planner, error) {
 		return nil, err
 	}
 	p := &planner{opts: opts, workDir: workDir, tree: tree, bin: os.Getenv("DEWAR_BIN"), packages: packages, flaky: flaky}
+	if opts.ci {
+		p.leavePackages()
+	}
 	if p.bin != "" {
 		return p, nil
 	}
@@ -71,6 +75,9 @@ func newPlanner(workDir string, opts options) (*planner, error) {
 func (p *planner) plan() ([]*lane, missingLanes, error) {
 	lanes, missing, err := p.selectLanes()
 	if err != nil {
+		return nil, missing, err
+	}
+	if err := p.copyPrograms(lanes); err != nil {
 		return nil, missing, err
 	}
 	for _, l := range lanes {
@@ -91,8 +98,7 @@ func (p *planner) plan() ([]*lane, missingLanes, error) {
 
 func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 	if p.opts.short {
-		lanes := p.filter(p.shortLanes()...)
-		return lanes, missingLanes{}, p.copyPrograms(lanes)
+		return p.filter(p.shortLanes()...), missingLanes{}, nil
 	}
 	released, err := p.releasedLanes()
 	if err != nil {
@@ -111,22 +117,19 @@ func (p *planner) selectLanes() ([]*lane, missingLanes, error) {
 		return nil, missingLanes{}, fmt.Errorf("prepare the views: %w", err)
 	}
 	lanes := slices.Concat(p.filter(ordinary), released, views)
+	var guests []*lane
 	var missing missingLanes
 	if p.opts.wantsGuests() {
-		var guests []*lane
 		guests, missing.guests, err = p.guestLanes(ordinary.tree)
 		if err != nil {
 			return nil, missingLanes{}, fmt.Errorf("prepare the guests: %w", err)
 		}
-		lanes = append(lanes, guests...)
 		if missing.guests == nil {
 			lanes = append(lanes, p.filter(p.installLane())...)
 		}
 	}
-	if err := p.copyPrograms(lanes); err != nil {
-		return nil, missingLanes{}, err
-	}
-	return append(p.filter(p.currentUserLanes(rootLane)...), lanes...), missing, nil
+	// The guests begin, because each can use only one CPU, and would leave the other idle at the end.
+	return slices.Concat(guests, p.filter(p.currentUserLanes(rootLane)...), lanes), missing, nil
 }
 
 // filter returns those host lanes that were requested and have packages.
@@ -144,18 +147,27 @@ func (p *planner) hostLane(name, description string, keep func(*testPackage) boo
 }
 
 // currentUserLanes returns lanes that together run all packages as the current user: the named one
-// with the race detector, one for the packages that have opted out of it, and one for those that
+// with the race detector, one for the packages that run without it, and one for those that
 // need an idle host.
 func (p *planner) currentUserLanes(name string) []*lane {
 	uid := fmt.Sprintf("uid %d", os.Geteuid())
-	raced := p.hostLane(name, uid, func(pkg *testPackage) bool { return !pkg.declared.NoRace && !pkg.declared.Alone })
+	raced := p.hostLane(name, uid, p.usesRaceDetector)
 	raced.race = true
+	raced.secondary = true
 	others := p.hostLane(programsLane, uid+", without the race detector", func(pkg *testPackage) bool {
-		return pkg.declared.NoRace && !pkg.declared.Alone
+		return !p.usesRaceDetector(pkg) && !pkg.declared.Alone
 	})
 	alone := p.hostLane(aloneLane, uid+", on an idle host", func(pkg *testPackage) bool { return pkg.declared.Alone })
 	alone.alone = true
 	return []*lane{raced, others, alone}
+}
+
+// usesRaceDetector reports whether a package runs in the lane that has the race detector.
+func (p *planner) usesRaceDetector(pkg *testPackage) bool {
+	if pkg.declared.NoRace || pkg.declared.Alone {
+		return false
+	}
+	return pkg.concurrent || !p.opts.ci
 }
 
 // shortLanes returns the lanes of a short run: the unit tests, and the quick tests or the smoke

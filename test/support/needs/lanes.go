@@ -108,6 +108,9 @@ type Package struct {
 	// QuickTests. Using the programs of test/support/programs implies it.
 	Integration bool
 
+	// FullCheck is like calling FullCheck in every test. make ci does not even compile them.
+	FullCheck bool
+
 	// NoRace runs the package without the race detector. It is for slow packages whose code
 	// has no concurrency or runs in other processes.
 	NoRace bool

@@ -100,10 +100,11 @@ func Guest(t testing.TB) {
 	t.Skip(ReasonGuest + ": qemu-system-x86_64 is not installed")
 }
 
-// Lane skips t unless it runs in the named lane, whose tests boot their own guests. To run it
-// manually, use DEWAR_LANE=NAME go test.
+// Lane skips t unless it runs in the named lane, whose tests boot their own guests. Only make check has
+// that lane. To run it manually, use DEWAR_LANE=NAME go test.
 func Lane(t testing.TB, lane string) {
 	t.Helper()
+	FullCheck(t)
 	Root(t)
 	if os.Getenv("DEWAR_LANE") != lane {
 		t.Skip(ReasonGuest + " that is booted in the lane " + lane)
