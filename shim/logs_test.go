@@ -110,6 +110,7 @@ func TestRotationOnRequest(t *testing.T) {
 // A log that the supervisor trims returns to its name, and keeps an edited copy. Another may be moved
 // if it leaves a link.
 func TestDisplacedLog(t *testing.T) {
+	needs.Time(t)
 	f := start(t)
 	commands := []string{"sed -i s/before/edited/ stdout", "rm stdout", "mv stdout old", "mv stdout stdout.1; touch stdout"}
 	const script = `cd .logs/%s/0; echo before; until test -s stdout; do sleep 0.01; done; %s; while sleep 0.05; do echo after; done`

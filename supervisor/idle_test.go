@@ -101,6 +101,7 @@ func readNumericFields(t testing.TB, path string) map[string]int {
 }
 
 func TestSupervisorIsSmall(t *testing.T) {
+	needs.Time(t)
 	for _, n := range []int{1, 50} {
 		f, supervisorPid := startIdleTask(t, n)
 		start := readNumericFields(t, fmt.Sprintf("/proc/%d/smaps_rollup", supervisorPid))

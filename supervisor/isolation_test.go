@@ -155,6 +155,7 @@ func TestIsolationWithRootFS(t *testing.T) {
 
 // An isolated run has the same result as its command, unless the command does not exist.
 func TestIsolationExit(t *testing.T) {
+	needs.Time(t)
 	for name, isolation := range map[string]func(*task.Isolation){"init": privatePID, "no init": hostPID} {
 		t.Run(name, func(t *testing.T) {
 			none := shellProcess("none", "")

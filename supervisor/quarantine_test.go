@@ -76,6 +76,7 @@ func replaceWithNonRegular(t *testing.T, path string, kind fs.FileMode) {
 }
 
 func TestQuarantine(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	for name, c := range map[string]struct {
 		corrupt  func(dir task.Dir)

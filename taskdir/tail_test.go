@@ -267,6 +267,7 @@ func TestTailTrimmedLog(t *testing.T) {
 // TestTailAcrossRotation rotates as the shim does, faster than files can be listed: nothing that
 // still exists is missed or shown twice.
 func TestTailAcrossRotation(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	w := newTestTask(t, t.TempDir(), "some-1", task.Process{Name: "a"}).begin()
 	w.start(runID("a", 0))

@@ -88,6 +88,7 @@ func (p *proxy) setBlocked(blocked bool) {
 
 // When a session is lost, it expires: the node is removed, and made again in the next session.
 func TestSessionLost(t *testing.T) {
+	needs.Time(t)
 	s := newFixture(t)
 	s.config.Timeout = zookeeper.MinSessionTimeout
 	g := s.newProxy()
@@ -232,6 +233,7 @@ func TestPermissionDenied(t *testing.T) {
 // With unknown names, servers that are not ZooKeeper, and silent ones in the list, the working
 // server is found. Without a working one, nothing blocks.
 func TestBadServers(t *testing.T) {
+	needs.Time(t)
 	s := newFixture(t)
 	garbage := listen(t, func(c net.Conn) { io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n"); c.Close() })
 	silent := listen(t, func(net.Conn) {})

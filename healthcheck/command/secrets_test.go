@@ -16,6 +16,7 @@ import (
 // A probe passes with whichever version of a secret the server accepts, and logs in with a wrong
 // one only to find that out.
 func TestReplacedSecret(t *testing.T) {
+	needs.Time(t)
 	f := newFixture(t, nil)
 	secret := filepath.Join(t.TempDir(), "password")
 	inSandbox := func(name string) string { return filepath.Join(f.dir.Sandbox(), name) }

@@ -87,6 +87,7 @@ func TestUnkillableDescendant(t *testing.T) {
 
 // An unkillable process from an earlier supervisor's command blocks checks only until it exits.
 func TestUnkillableLeftoverBlocksChecks(t *testing.T) {
+	needs.Time(t)
 	withUnkillable(t, func(f *fixture, fs unkillable.FS, once command.Command) {
 		earlier := f.Runner
 		f.probeUntilOrphan(fs, f.Prober(once))
@@ -151,6 +152,7 @@ func TestNameReuseAfterUnusedProber(t *testing.T) {
 
 // A command that has exhausted its CPU quota does not fail for being late.
 func TestCPUStarvation(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	f := newFixture(t, newCgroupTree(t, "cpu"))
 	prober := f.Prober(f.shell("c", "[ -e asked ] || exit 0; "+load.BusyLoop))

@@ -13,6 +13,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck"
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestHTTPResponses(t *testing.T) {
@@ -119,6 +120,7 @@ func TestRequest(t *testing.T) {
 // An incomplete response is a failure, even if any body is accepted. A response without a body
 // is complete although the connection stays open.
 func TestIncompleteBody(t *testing.T) {
+	needs.Time(t)
 	hangs := func(result string) *task.Check {
 		check := httpCheck(serve(t, func(c net.Conn) {
 			_, _ = io.WriteString(c, result) // the client may have gone

@@ -28,6 +28,7 @@ import (
 // resolver that does not respond, with all local ports in use, and from a port for which the
 // listener's kernel still has an old connection. None of these says anything about the target.
 func TestLocalFailures(t *testing.T) {
+	needs.Time(t)
 	needs.Root(t)
 	resolver := filepath.Join(t.TempDir(), "resolv.conf")
 	if err := os.WriteFile(resolver, []byte("nameserver 127.0.0.1\noptions timeout:60\n"), 0o644); err != nil {

@@ -43,6 +43,7 @@ func processCPU(t testing.TB) time.Duration {
 // only its sleeps are virtual under synctest. The test allows 3%, because it measures the whole
 // test process.
 func TestCostOfManyFiles(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	files := 20_000
 	if soak.Times(t, 1) > 1 {
@@ -81,6 +82,7 @@ func TestCostOfManyFiles(t *testing.T) {
 
 // A time slice ends soon after its 2 ms, anywhere in the tree.
 func TestSlicesAreShort(t *testing.T) {
+	needs.Time(t)
 	needs.AnyUser(t)
 	dir := t.TempDir()
 	createFiles(t, dir, 20_000)

@@ -32,6 +32,7 @@ func pack(t *testing.T, command string) (source string, archive []byte) {
 }
 
 func TestArchivesOfTools(t *testing.T) {
+	needs.Time(t)
 	for _, command := range []string{
 		"tar c . | xz --x86 --lzma2 >../a",
 		"tar c . | xz --delta --lzma2 --check=sha256 >../a",

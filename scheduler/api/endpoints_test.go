@@ -73,6 +73,7 @@ func TestEndpoints(t *testing.T) {
 
 // Prometheus finds instances with the configuration in the documentation.
 func TestPrometheusFindsEndpoints(t *testing.T) {
+	needs.Time(t)
 	promtool := needs.Program(t, "promtool")
 	page, err := os.ReadFile("../../docs/guides/service-discovery.md")
 	if err != nil {

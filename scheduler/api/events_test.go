@@ -11,6 +11,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The stream reports changes of updates, cron runs and hosts.
@@ -62,6 +63,7 @@ func TestEventsReportChanges(t *testing.T) {
 // The stream begins after a cursor, and contains only events of matching jobs. If events
 // are missing, it is rejected.
 func TestEventStream(t *testing.T) {
+	needs.Time(t)
 	f := newFixture(t, service.Config{})
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("web", 1), nil)
 	f.mustDo(http.MethodPost, "/v1/jobs", jobFileText("other", 1), nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/service"
 	"github.com/dewarhq/dewar/scheduler/store"
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
@@ -15,6 +16,7 @@ import (
 // A repeated request to remove a node succeeds if its first response was lost. A new
 // request for the same node fails, because the node is gone.
 func TestRemovePeerIsIdempotent(t *testing.T) {
+	needs.Time(t)
 	address := ports.Address(t)
 	f := newFixture(t, service.Config{Store: openStore(t, store.Config{Name: "a", Bind: address})})
 	other, err := store.Open(store.Config{Dir: t.TempDir(), Name: "b", Bind: ports.Address(t), Join: []string{address}, Log: logging.NewFunc(t.Logf)})

@@ -164,6 +164,7 @@ func TestTLSAndTokens(t *testing.T) {
 // Any node redirects to the leader. If the leader fails, the client waits for the next
 // one.
 func TestThreeNodes(t *testing.T) {
+	needs.Time(t)
 	var nodes []node
 	var urls []string
 	first := ""

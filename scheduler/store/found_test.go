@@ -16,6 +16,7 @@ import (
 
 	"github.com/dewarhq/dewar/internal/logging"
 	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // listConfigs is like configs, but every node has the same join list of all nodes.
@@ -230,6 +231,7 @@ func TestEmptiedFounderStops(t *testing.T) {
 
 // The other nodes are unreachable while the emptied first one founds a cluster.
 func TestLateCallStopsOnlyUnusedFounder(t *testing.T) {
+	needs.Time(t)
 	for name, test := range map[string]struct {
 		act   func(*testing.T, *Store, *Term)
 		stops bool

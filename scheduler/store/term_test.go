@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dewarhq/dewar/scheduler/fsm"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // waitForTermEnd waits for the end of a Term.
@@ -62,6 +63,7 @@ func TestLeaderLeaves(t *testing.T) {
 // TestConfirmWhileBusy delays the first response of the other nodes until it is too old to
 // renew the lease, as on a busy host.
 func TestConfirmWhileBusy(t *testing.T) {
+	needs.Time(t)
 	c := threeNodeConfigs(t)
 	s := openStable(t, c[0])
 	term := waitForTerm(t, s)

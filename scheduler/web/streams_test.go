@@ -11,6 +11,7 @@ import (
 	"github.com/dewarhq/dewar/observer/remote"
 	"github.com/dewarhq/dewar/scheduler/fsm"
 	"github.com/dewarhq/dewar/scheduler/service"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // endlessLogs has logs whose download stalls after the first line.
@@ -59,6 +60,7 @@ func TestRevokedTokenEndsPageStreamsAndDownloads(t *testing.T) {
 }
 
 func TestSearchesAreLimitedPerRole(t *testing.T) {
+	needs.Time(t)
 	f := newFixture(t, service.Loop{}, "deploy")
 	f.create("api/prod/web", "service: true")
 	busy, other := f.downloadPath("www/prod/web"), f.downloadPath("api/prod/web")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // chainTask returns a task with n processes in a chain.
@@ -46,6 +47,7 @@ func BenchmarkRead10000(b *testing.B) {
 // TestBigFiles limits the time for large files, which must not grow with the square of
 // the size. The limit is twenty times the measured time.
 func TestBigFiles(t *testing.T) {
+	needs.Time(t)
 	yaml, _ := chainTask(5_000)
 	_, json := chainTask(10_000)
 	few, _ := chainTask(300)

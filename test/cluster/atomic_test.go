@@ -92,6 +92,7 @@ func TestAtomicUndoesFailedRelease(t *testing.T) {
 }
 
 func TestAtomicBesideOtherCommands(t *testing.T) {
+	needs.Time(t)
 	for _, test := range []struct {
 		name, command, behavior string
 		instances               int
@@ -145,6 +146,7 @@ func TestAtomicReportsFailedUndo(t *testing.T) {
 }
 
 func TestEarlyEndListsUndoCommands(t *testing.T) {
+	needs.Time(t)
 	for flags, status := range map[string]int{"": 1, "--atomic --timeout 55s": 111} {
 		t.Run(fmt.Sprint("exit status ", status), func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
@@ -189,6 +191,7 @@ func TestAtomicNamesUnconfirmedProcesses(t *testing.T) {
 
 // The cause ends the output. Before that, it is printed only once, when the rollback or the undo begins.
 func TestAtomicStatesCauseOnce(t *testing.T) {
+	needs.Time(t)
 	for name, c := range map[string]struct{ web, check, cause string }{
 		"update":    {"exit=1s status=7", "exit=1s", "instance 0: "},
 		"batch job": {"", "exit=1s status=7", "job www/prod/check is FAILED"},

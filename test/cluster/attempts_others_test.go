@@ -17,6 +17,7 @@ func (f fixture) smokeTested(version, smoke string) string {
 
 // Another command succeeds with the new web while the smoke test is running.
 func TestAtomicUndoesDespiteBystander(t *testing.T) {
+	needs.Time(t)
 	for _, name := range []string{"unchanged", "another job changed", "first command killed"} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {
@@ -107,6 +108,7 @@ func TestAtomicAfterUnreportedUndo(t *testing.T) {
 
 // A proxy may pass on neither the routes nor the header of deployments.
 func TestAtomicBehindRestrictiveProxy(t *testing.T) {
+	needs.Time(t)
 	for _, status := range []int{http.StatusOK, http.StatusForbidden, http.StatusNotFound, http.StatusMethodNotAllowed} {
 		t.Run(http.StatusText(status), func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The next run begins in the instant in which the awaited one ends, and has the opposite result.
 func TestWaitReportsItsOwnCronRun(t *testing.T) {
+	needs.Time(t)
 	const queue = "cron_collision_policy: queue, "
 	for _, test := range []struct {
 		name, policy string
@@ -50,6 +52,7 @@ func TestFailedWaitEndsWithCause(t *testing.T) {
 }
 
 func TestWaitForUpdateEndsWithCause(t *testing.T) {
+	needs.Time(t)
 	const service = "update_config: {start_timeout: 1h, watch: 30m}, "
 	for name, test := range map[string]struct{ fields, cause string }{
 		"not ready": {cluster.Service("ready=never"), "\ninstance 0: "},

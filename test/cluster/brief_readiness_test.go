@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // quickService returns a service of three instances that is ready soon after it has started, and
@@ -48,6 +49,7 @@ func afterMigration(fields string) string {
 }
 
 func TestCrashAfterStepIsCaught(t *testing.T) {
+	needs.Time(t)
 	working, crashing := afterMigration(quickService("")), afterMigration(quickService("exit=700ms"))
 	for name, test := range map[string]func(fixture){
 		"by a first deployment": func(f fixture) {

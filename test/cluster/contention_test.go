@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestUnplaceablePriorityHoldsUpNobody(t *testing.T) {
@@ -42,6 +43,7 @@ func TestRetriedUpdateStaysSpread(t *testing.T) {
 }
 
 func TestRollbackKeepsCapacity(t *testing.T) {
+	needs.Time(t)
 	for name, task := range map[string]string{
 		"larger revision":   taskOf("cpu: 2.5", "cmdline: serve"),
 		"crashing revision": taskOf("cpu: 0.1", "cmdline: serve exit=40s"),
@@ -59,6 +61,7 @@ func TestRollbackKeepsCapacity(t *testing.T) {
 
 // The sick host is the only empty one, so it attracts the first replacement.
 func TestReplacementReturnsFromSickHost(t *testing.T) {
+	needs.Time(t)
 	for _, defect := range []cluster.Defect{cluster.MissingExecutor, cluster.MissingUser, cluster.FailingPrograms} {
 		t.Run(string(defect), func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
@@ -81,6 +84,7 @@ func TestReplacementReturnsFromSickHost(t *testing.T) {
 }
 
 func TestBacklogSurvivesSickHost(t *testing.T) {
+	needs.Time(t)
 	for defect, attempts := range map[cluster.Defect]string{cluster.MissingUser: "1", cluster.FailingPrograms: "2"} {
 		t.Run(string(defect), func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {

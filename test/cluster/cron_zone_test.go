@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // writeZone installs the time zone Testland, with a fixed offset from UTC.
@@ -27,6 +28,7 @@ func (f fixture) writeZone(offset time.Duration) {
 }
 
 func TestCronFollowsNewZoneRules(t *testing.T) {
+	needs.Time(t)
 	if os.Getenv("DEWAR_TEST_ZONES") == "" { // package time reads ZONEINFO only once
 		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), "DEWAR_TEST_ZONES=1", "ZONEINFO="+t.TempDir())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const onePerHost = `constraints: {host: "limit:1"}, `
@@ -61,6 +62,7 @@ func TestUpdateReplacesUnreadyInstanceFirst(t *testing.T) {
 }
 
 func TestUpdateSkipsInstanceWithoutHost(t *testing.T) {
+	needs.Time(t)
 	for i, fields := range []string{
 		"update_config: {watch: 10s}, ",
 		"update_config: {batch_size: 3, watch: 0}, ",
@@ -89,6 +91,7 @@ func TestUpdateSkipsInstanceWithoutHost(t *testing.T) {
 }
 
 func TestUpdateWatchesInstanceThatGetsHost(t *testing.T) {
+	needs.Time(t)
 	t.Run("the revision fits", func(t *testing.T) {
 		run(t, cluster.Config{Hosts: 3}, func(f fixture) {
 			f.createWithPending(2, "")
@@ -119,6 +122,7 @@ func TestUpdateWatchesInstanceThatGetsHost(t *testing.T) {
 }
 
 func TestDrainObeysPolicyOnEveryHost(t *testing.T) {
+	needs.Time(t)
 	for _, policy := range []string{"count: 3", "percentage: 75"} {
 		t.Run(policy, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 4}, func(f fixture) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // deployWebAfter returns the command that deploys some jobs, and then a version of web.
@@ -20,6 +21,7 @@ func (f fixture) expectWebVersion(version string) {
 }
 
 func TestRunContinuesWithoutReplica(t *testing.T) {
+	needs.Time(t)
 	db := "db, instances: 3, constraints: {host: 'limit:1'}, update_config: {start_timeout: 2m}, " + cluster.Service("", "storage: [{name: data, size: 10MB}]")
 	run(t, cluster.Config{}, func(f fixture) {
 		f.expect(0, f.deployWebAfter("v1", db))
@@ -58,6 +60,7 @@ func TestRunContinuesWithoutHostOfAll(t *testing.T) {
 
 // A host that is too full for its instance is not absent.
 func TestRunFailsForFullHostOfAll(t *testing.T) {
+	needs.Time(t)
 	shipper := "shipper, instances: all, update_config: {start_timeout: 1m}, " + cluster.Service("")
 	run(t, cluster.Config{}, func(f fixture) {
 		f.create("large", "service: true, "+taskOf("cpu: 3.2", "cmdline: serve"))

@@ -28,6 +28,7 @@ func TestRunAfterRepairOfTwoProcesses(t *testing.T) {
 
 // A job that was removed starts at revision 1 again.
 func TestRunNoticesRecreatedJob(t *testing.T) {
+	needs.Time(t)
 	for _, existing := range []string{"web", "cache web"} {
 		t.Run(existing, func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {

@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The changed service also needs the host for which the unchanged one is not awaited.
 func TestRunOutlastsRebootOfSharedHost(t *testing.T) {
+	needs.Time(t)
 	const spread = "instances: 3, constraints: {host: 'limit:1'}, update_config: {start_timeout: 3m, watch: 1s}, "
 	const storage = "storage: [{name: data, size: 10MB}]"
 	for _, test := range []struct {

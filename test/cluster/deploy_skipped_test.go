@@ -90,6 +90,7 @@ func TestReleaseSucceedsIfSkippedReplicaReturns(t *testing.T) {
 }
 
 func TestReleaseStopsWithoutMajority(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		f.expect(0, f.deployAtomically("v1", replicated("v1", true)))
 		f.expect(0, "cluster drain --wait --timeout 2s host2 host3")
@@ -100,6 +101,7 @@ func TestReleaseStopsWithoutMajority(t *testing.T) {
 
 // A host that dies under the new version is not excused, whether or not the command has seen that.
 func TestReleaseStopsAtHostThatItLoses(t *testing.T) {
+	needs.Time(t)
 	for _, isKilled := range []bool{false, true} {
 		t.Run(fmt.Sprint("killed=", isKilled), func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {

@@ -103,6 +103,7 @@ func TestRunOverwritesNothingUnseen(t *testing.T) {
 }
 
 func TestRunWatchesUnprovenRevisions(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		deploy := func(watch, behavior string) string {
 			return "job run " + f.appFile("web, update_config: {"+watch+" rollback_on_failure: false}, "+cluster.Service(behavior), "cleanup, "+batchOf("exit=1s"))
@@ -152,6 +153,7 @@ func TestRunJudgesNewAttempt(t *testing.T) {
 }
 
 func TestRunMigratesNewDatabase(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		db := "db, instances: 2, " + cluster.Service("", "storage: [{name: data, size: 10MB}]")
 		deploy := "job run " + f.appFile("prepare, "+batchOf("exit=1s"), db, "migrate, "+batchOf("exit=1s"))
@@ -225,6 +227,7 @@ func TestRunWaitsForEarlierServices(t *testing.T) {
 }
 
 func TestRunStatusFollowsOutcome(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Flags: []string{"--max-role-jobs=4"}}, func(f fixture) {
 		standby := "job run " + f.appFile("standby, update_config: {start_timeout: 1m}, "+cluster.Service("ready=never"))
 		f.expectAfter(time.Minute, 1, standby, "not ready within 1m (start_timeout)")
@@ -255,6 +258,7 @@ func TestRunStatusFollowsOutcome(t *testing.T) {
 }
 
 func TestRunRequiresCurrentEvidence(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		deploy := "job run " + f.appFile("web, update_config: {start_timeout: 20s}, "+cluster.Service(""), "slow, "+cluster.Service("ready=1m"))
 		pipeline := f.invoke(deploy)
@@ -278,6 +282,7 @@ func TestRunRequiresCurrentEvidence(t *testing.T) {
 
 // A change of keep_logs reaches the tasks.
 func TestDeployKeepLogs(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		plain := cluster.Service("v1")
 		f.Dewar("job", "run", f.JobFile("web", plain))

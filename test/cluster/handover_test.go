@@ -9,6 +9,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos/faults"
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // followers returns the nodes that do not lead.
@@ -19,6 +20,7 @@ func (f fixture) followers() []*cluster.Node {
 
 // Whichever follower reaches the master takes over, and keeps leading after the cut.
 func TestHandoverToNodeThatReachesMaster(t *testing.T) {
+	needs.Time(t)
 	for i := range 2 {
 		t.Run(fmt.Sprint("follower=", i), func(t *testing.T) {
 			run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {
@@ -89,6 +91,7 @@ func TestNoHandoverIfSubscriptionIsRejected(t *testing.T) {
 
 // A node that returns delays its DNS answers until it has caught up, and only until then.
 func TestReturningNodeAnswersPromptlyOnlyFromCurrentState(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Nodes: 3}, func(f fixture) {
 		const name = "_http._tcp.web.prod.www.dewar.internal"
 		f.create("web", cluster.Service(""))

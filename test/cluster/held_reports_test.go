@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/view/jobs"
 )
 
@@ -27,6 +28,7 @@ func (f fixture) expectPage(path string, texts ...string) {
 
 // Every list, count and reason shows what a held revision lacks, and not what its old task occupies.
 func TestHeldUpdateIsReported(t *testing.T) {
+	needs.Time(t)
 	const cause = "no agent fits: not enough CPUs"
 	for name, c := range map[string]struct{ job, task string }{
 		"plain":      {job: "instances: 2"},
@@ -71,6 +73,7 @@ func TestHeldUpdateIsReported(t *testing.T) {
 
 // Only a few jobs get a cause, because each costs a search of all agents.
 func TestHeldUpdatesDoNotHideCauseOfPendingJob(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		for i := range jobs.MaxExplainedJobs {
 			name := fmt.Sprint("held", i)

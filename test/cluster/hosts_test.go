@@ -27,6 +27,7 @@ func (f fixture) launchesOn(job string, host *cluster.Host) int {
 }
 
 func TestServiceKeepsCapacity(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
 		f.create("web", halfHostService("v1"))
 		batch := f.fill("")
@@ -81,6 +82,7 @@ func TestHopelessReplacementHoldsUpNobody(t *testing.T) {
 }
 
 func TestUpdateBesideSickHost(t *testing.T) {
+	needs.Time(t)
 	for _, defect := range []cluster.Defect{cluster.MissingExecutor, cluster.MissingUser, cluster.FailingPrograms} {
 		t.Run(string(defect), func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {
@@ -134,6 +136,7 @@ func TestUserIsMissingEverywhere(t *testing.T) {
 }
 
 func TestCronRunsLeaveSickHost(t *testing.T) {
+	needs.Time(t)
 	for defect, wantStarted := range map[cluster.Defect]int{cluster.FailingPrograms: 15, cluster.MissingUser: 16, cluster.MissingExecutor: 16} {
 		t.Run(string(defect), func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {
@@ -162,6 +165,7 @@ func TestServiceLeavesSickHostOfFullCluster(t *testing.T) {
 }
 
 func TestHostDiesDuringUpdate(t *testing.T) {
+	needs.Time(t)
 	for name, size := range map[string]string{"all hosts": "instances: all, ", "one per host": "instances: 3, " + onePerHost} {
 		for _, delay := range []time.Duration{0, 500 * time.Millisecond, 5 * time.Second, 20 * time.Second} {
 			t.Run(fmt.Sprintf("%s after %v", name, delay), func(t *testing.T) {
@@ -197,6 +201,7 @@ func TestRestartPassesDeadHost(t *testing.T) {
 
 // Outside an update, the job would remove the instances of those hosts after ten minutes.
 func TestUpdateOnAllHostsOutlastsRemovedHosts(t *testing.T) {
+	needs.Time(t)
 	for hosts, removed := range map[int]int{2: 1, 5: 3} {
 		t.Run(fmt.Sprintf("%d of %d removed", removed, hosts), func(t *testing.T) {
 			run(t, cluster.Config{Hosts: hosts}, func(f fixture) {
@@ -238,6 +243,7 @@ func TestGoodUpdateOutlastsHostTurnover(t *testing.T) {
 }
 
 func TestHostDiesWithMaster(t *testing.T) {
+	needs.Time(t)
 	const mount = "isolation: {volumes: [{source: /srv, target: /srv}]}"
 	for _, test := range []struct {
 		name, job, action string

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // These are records about a service with one instance.
@@ -94,6 +95,7 @@ func TestLogOfFlappingTaskThatIsStopped(t *testing.T) {
 }
 
 func TestLogOfReadinessAcrossLeaders(t *testing.T) {
+	needs.Time(t)
 	for name, config := range map[string]cluster.Config{
 		"failover":                {Hosts: 1, Nodes: 3, SlowRaft: true},
 		"restart from the log":    {Hosts: 1},
@@ -178,6 +180,7 @@ func TestLogOfDegradedTask(t *testing.T) {
 }
 
 func TestLogOfHealthyUpdateHasNoWarning(t *testing.T) {
+	needs.Time(t)
 	for name, fields := range map[string]string{
 		"slow starter": cluster.Service("ready=40s VERSION"),
 		"overlap":      "update_config: {overlap: true}, shutdown_delay: 10s, " + cluster.Service("stop=3s VERSION"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const backlog = "www/prod/backlog"
@@ -33,6 +34,7 @@ func (f fixture) loseHost(job string) {
 }
 
 func TestLostInstanceGathersCapacity(t *testing.T) {
+	needs.Time(t)
 	for _, failover := range []bool{false, true} {
 		t.Run(fmt.Sprint("failover=", failover), func(t *testing.T) {
 			run(t, cluster.Config{}, func(f fixture) {
@@ -61,6 +63,7 @@ func TestLostInstanceGathersCapacity(t *testing.T) {
 }
 
 func TestNothingIsHeldWhereBatchTasksFreeTooLittle(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 2}, func(f fixture) {
 		f.create("other", "service: true, constraints: {host: host2}, "+taskOf("cpu: 1.9", "cmdline: serve"))
 		f.create("web", largeService)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dewarhq/dewar/local/minimesos/faults"
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // delayExecutorExits makes the master free the resources of an executor later than those of its task, as in Mesos.
@@ -19,6 +20,7 @@ func (f fixture) delayExecutorExits() {
 
 // The role has used up its Mesos quota, so what a task frees is offered on any agent, and in pieces.
 func TestReplacementAtMesosQuota(t *testing.T) {
+	needs.Time(t)
 	const (
 		instances   = 4
 		maxDowntime = 5 * time.Second

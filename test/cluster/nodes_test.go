@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // requireHealth checks the status of a node's health routes.
@@ -23,6 +24,7 @@ func (f fixture) requireHealth(n *cluster.Node, want int, routes ...string) {
 }
 
 func TestLeaderDiskHangs(t *testing.T) {
+	needs.Time(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
 			run(t, cluster.Config{Nodes: nodes}, func(f fixture) {
@@ -64,6 +66,7 @@ func TestClientOutlastsSlowFailover(t *testing.T) {
 
 // Whichever node survives, and whether or not it has restarted, commands explain the outage.
 func TestCommandsWithoutMajority(t *testing.T) {
+	needs.Time(t)
 	for i := range 3 {
 		t.Run(fmt.Sprint("survivor=", i), func(t *testing.T) {
 			run(t, cluster.Config{Nodes: 3, SlowRaft: true}, func(f fixture) {

@@ -7,6 +7,7 @@ import (
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // startOneOff starts a command that runs until it is stopped, and returns its job and its task.
@@ -26,6 +27,7 @@ func (f fixture) keepAlive(job string, d time.Duration) {
 }
 
 func TestOneOffRunsAtMostOnce(t *testing.T) {
+	needs.Time(t)
 	for name, disturb := range map[string]func(fixture, string, *cluster.Task){
 		"failure":   func(_ fixture, _ string, task *cluster.Task) { task.Exit(7) },
 		"lost shim": func(_ fixture, _ string, task *cluster.Task) { task.LoseShim() },
@@ -51,6 +53,7 @@ func TestOneOffRunsAtMostOnce(t *testing.T) {
 }
 
 func TestOneOffLastsAsLongAsItsClient(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Nodes: 3}, func(f fixture) {
 		job, _ := f.startOneOff(f.create("web", serviceOf(1, "cmdline: serve")))
 		f.keepAlive(job, 5*time.Minute)
@@ -95,6 +98,7 @@ func TestOneOffObeysConstraints(t *testing.T) {
 
 // Even the command of a job that may preempt others waits for capacity.
 func TestOneOffInFullCluster(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.create("web", "service: true, priority: 5, "+taskOf("cpu: 1.5", "cmdline: serve"))
 		other := f.create("other", "service: true, "+taskOf("cpu: 1.5", "cmdline: serve"))

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestEnvironmentsGuide runs the commands of "Staging and production" on its files.
 func TestEnvironmentsGuide(t *testing.T) {
+	needs.Time(t)
 	guide := string(must(os.ReadFile("../../docs/guides/deployments.md")))
 	_, page, found := strings.Cut(guide, "\n## Staging and production\n")
 	if !found {
@@ -68,6 +70,7 @@ func TestJobsThatLeftTheFile(t *testing.T) {
 }
 
 func TestHistoryAfterRollback(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		deploy := func(status int, database, canary string) {
 			f.Helper()

@@ -195,6 +195,7 @@ func TestVolumeOutlivesJob(t *testing.T) {
 }
 
 func TestRestoreOfBackupWithoutVolume(t *testing.T) {
+	needs.Time(t)
 	for _, confirm := range []bool{false, true} {
 		Run(t, Config{Hosts: 2}, func(t *testing.T, c *Cluster) {
 			backup, file := c.Dir+"/backup", c.JobFile("db", Service("", oneVolume))
@@ -246,6 +247,7 @@ func TestLimitCountsVolumes(t *testing.T) {
 
 // A volume also counts while its instance runs elsewhere without storage, because it is about to return.
 func TestLimitCountsVolumeOfDisplacedInstance(t *testing.T) {
+	needs.Time(t)
 	// Instance 0 has its volume on host1, and runs on host3. Both are in rack r1.
 	for _, test := range []struct {
 		name, constraints string
@@ -295,6 +297,7 @@ func TestOtherFrameworksVolumesAreIgnored(t *testing.T) {
 // An update that adds or removes storage keeps the reservation of the revision that has it. The
 // other revision must be able to use that, because no other host may have its fixed port.
 func TestTaskWithoutStorageUsesItsReservation(t *testing.T) {
+	needs.Time(t)
 	runDatabase(t, Config{Hosts: 1}, oneVolume+", "+fixedPort, func(d *database) {
 		for _, cpus := range []float64{1, 3.5} {
 			d.Dewar("job", "update", "--wait", d.JobFile("db", serviceWithCPUs(cpus, fixedPort)))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // restartWhile runs job restart --wait, calls observe until that exits, and returns its exit status.
@@ -45,6 +46,7 @@ func countAlive(tasks []*cluster.Task) int {
 }
 
 func TestRestartStopsAtFailingReplacement(t *testing.T) {
+	needs.Time(t)
 	for _, process := range []string{"cmdline: work", "cmdline: work, restart: always"} {
 		for _, interval := range []time.Duration{10 * time.Second, 40 * time.Second} {
 			t.Run(fmt.Sprint(process, " ", interval), func(t *testing.T) {
@@ -65,6 +67,7 @@ func TestRestartStopsAtFailingReplacement(t *testing.T) {
 
 // The watch is longer than start_timeout and the default --timeout.
 func TestRestartWatchesOnlyOnce(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		f.create("web", "update_config: {watch: 15m}, "+serviceOf(4, "cmdline: work"))
 		for target, want := range map[string]time.Duration{web: 15 * time.Minute, web + "/0-3": 0} {

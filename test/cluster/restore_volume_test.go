@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // moveToNewVolume abandons the first volume while its host is down, and lets the host return.
@@ -36,6 +37,7 @@ func (d *database) wantChoice(last *Task) {
 }
 
 func TestRestoreStartsNoInstanceOnOutdatedVolume(t *testing.T) {
+	needs.Time(t)
 	// Each function runs between the move and the check, and returns the last task that had the current data.
 	for name, restoreAfter := range map[string]func(d *database, newer *Task, restore func()) *Task{
 		"running": func(d *database, newer *Task, restore func()) *Task {

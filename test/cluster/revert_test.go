@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // deployTwoReleases deploys v1 and then v2 of web, as revisions 1 and 2.
@@ -22,6 +23,7 @@ func (f fixture) abortHeldUpdate() {
 
 // The deployment after v2 has left nothing to undo, so no number of reverts may remove v2.
 func TestRevertKeepsGoodRelease(t *testing.T) {
+	needs.Time(t)
 	for name, tt := range map[string]struct {
 		deploy         func(fixture)
 		cause, choices string
@@ -57,6 +59,7 @@ func TestRevertKeepsGoodRelease(t *testing.T) {
 
 // The job is stopped while v3 is being deployed, or after that update was aborted.
 func TestRevertOfStoppedJob(t *testing.T) {
+	needs.Time(t)
 	for name, isAborted := range map[string]bool{"during the update": false, "after an abort": true} {
 		t.Run(name, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1, SlowRaft: true}, func(f fixture) {

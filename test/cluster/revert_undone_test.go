@@ -60,6 +60,7 @@ func TestRevertRejectsUndoneCronReleaseAfterResize(t *testing.T) {
 
 // The record of the first undo must not make a later failure undo the release that has succeeded since.
 func TestUndoneCronReleaseSucceedsLater(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		f.expect(0, "job run "+f.appFile(nightly(1, "v1")))
 		for _, attempt := range []struct {

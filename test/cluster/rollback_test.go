@@ -5,10 +5,12 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // The first revision has never worked, so the rollback to it lasts for start_timeout.
 func TestRollbackShowsCause(t *testing.T) {
+	needs.Time(t)
 	for name, first := range map[string]string{
 		"unready": cluster.Service("v1 ready=never"),
 		"pending": sized("instances: 1", 9, "v1"),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // expectTasks checks that a job has n tasks that are alive, all with a word in their command line.
@@ -90,6 +91,7 @@ func TestStopSucceedsAfterLostHostHasRebooted(t *testing.T) {
 }
 
 func TestScaleToZeroAndBack(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		file := func(behavior string) string {
 			return f.appFile("web, instances: 2, update_config: {watch: 10s}, " + cluster.Service(behavior))
@@ -164,6 +166,7 @@ func TestStopScaleStart(t *testing.T) {
 }
 
 func TestPatternsSkipRetiredJobs(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		const all = "www/prod/*"
 		for _, name := range []string{"web", "retired", "recent", "zero"} {
@@ -224,6 +227,7 @@ func TestBatchScaleJudgesOnlyNewStops(t *testing.T) {
 }
 
 func TestStoppedJobsOutlastTheirTasks(t *testing.T) {
+	needs.Time(t)
 	run(t, cluster.Config{Hosts: 1}, func(f fixture) {
 		const db = "www/prod/db"
 		f.expect(0, "quota set www --cpu 1.5")

@@ -28,9 +28,9 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 10 and 40 seconds of one core. A soak multiplies the second.
+// The numbers of histories take about 4 and 80 seconds of one core. A soak multiplies the second.
 const (
-	shortHistories = 37
+	shortHistories = 4
 	fullHistories  = 148
 )
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // createBehindFiller creates web with two instances, of which one is pending because another job fills host2.
@@ -21,6 +22,7 @@ func (f fixture) createBehindFiller() {
 const preemptingJob = "instances: 2, priority: 5, update_config: {watch: 10s, start_timeout: %s}, " + onePerHost
 
 func TestUpdateWatchesInstanceThatPreempts(t *testing.T) {
+	needs.Time(t)
 	for _, timeout := range []string{"5m", "30s"} { // the latter expires before a task may preempt
 		t.Run(timeout, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 2}, func(f fixture) {
@@ -71,6 +73,7 @@ func TestUpdateSkipsInstanceThatCannotPreempt(t *testing.T) {
 
 // The instance waits for its host, but the other instances do not.
 func TestUpdateSkipsHostThatHasShutDown(t *testing.T) {
+	needs.Time(t)
 	const job = "instances: all, update_config: {watch: 10s}, "
 	for instance := range 3 {
 		t.Run(fmt.Sprint("instance=", instance), func(t *testing.T) {

@@ -72,6 +72,7 @@ func TestCapacityForRollbackSurvivesFailover(t *testing.T) {
 }
 
 func TestCapacityForRollbackIsReleased(t *testing.T) {
+	needs.Time(t)
 	for _, cause := range []string{"pause", "abort", "preemptor"} {
 		t.Run(cause, func(t *testing.T) {
 			run(t, cluster.Config{Hosts: 1}, func(f fixture) {

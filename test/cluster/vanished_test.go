@@ -7,6 +7,7 @@ import (
 	"time"
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // wantNoStart fails if a task of the job has started on a host after some time.
@@ -30,6 +31,7 @@ func forEachLoss(t *testing.T, test func(t *testing.T, missing bool)) {
 
 // A batch job that may fail only once waits for long, and across a failover.
 func TestVanishedVolumeReturns(t *testing.T) {
+	needs.Time(t)
 	forEachLoss(t, func(t *testing.T, missing bool) {
 		Run(t, Config{}, func(t *testing.T, c *Cluster) {
 			c.Dewar("job", "create", c.JobFile("db", "max_task_failures: 1, "+expandTask(" restart=no checks=no storage=100MB")))
@@ -94,6 +96,7 @@ func TestVanishedVolumeIsAbandoned(t *testing.T) {
 }
 
 func TestUpdateSkipsVanishedVolume(t *testing.T) {
+	needs.Time(t)
 	forEachLoss(t, func(t *testing.T, missing bool) {
 		Run(t, Config{}, func(t *testing.T, c *Cluster) {
 			file := func(words string) string {

@@ -10,6 +10,7 @@ import (
 
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/scheduler/client"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const (
@@ -221,6 +222,7 @@ func TestChangedIdentity(t *testing.T) {
 }
 
 func TestChildRole(t *testing.T) {
+	needs.Time(t)
 	runDatabase(t, Config{}, oneVolume, func(d *database) {
 		d.restartWith("--role", "dewar/db")
 		larger := strings.Replace(Service("", twoVolumes), "cpu: 1", "cpu: 2", 1)
@@ -323,6 +325,7 @@ func TestHostLostWithTheMaster(t *testing.T) {
 }
 
 func TestUpdateWarnsAboutVolumes(t *testing.T) {
+	needs.Time(t)
 	tests := []struct {
 		name         string
 		job          string // HOST stands for the host of the volumes

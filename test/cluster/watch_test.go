@@ -10,6 +10,7 @@ import (
 	"github.com/dewarhq/dewar/local/minimesos/faults"
 	v1 "github.com/dewarhq/dewar/scheduler/api/v1"
 	"github.com/dewarhq/dewar/test/cluster"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 const defaultWatch = 45 * time.Second
@@ -91,6 +92,7 @@ func forEachRollout(t *testing.T, test func(f fixture, watches int)) {
 
 // The rollout stops nothing else while the host of its first new task is dead but not reported.
 func TestWatchDoesNotPassOnSilence(t *testing.T) {
+	needs.Time(t)
 	forEachRollout(t, func(f fixture, _ int) {
 		silent := f.awaitLaunch(2)
 		silent.Host.Crash()
@@ -107,6 +109,7 @@ func TestWatchDoesNotPassOnSilence(t *testing.T) {
 // A request that is lost is repeated. An executor that never responds, like those before version 0.4,
 // passes after three minutes.
 func TestWatchWithLostRequests(t *testing.T) {
+	needs.Time(t)
 	for lost, delay := range map[int]time.Duration{2: 10 * time.Second, 1000: 3 * time.Minute} {
 		t.Run(fmt.Sprint(lost), func(t *testing.T) {
 			forEachRollout(t, func(f fixture, _ int) {
@@ -123,6 +126,7 @@ func TestWatchWithLostRequests(t *testing.T) {
 
 // The request adds no noticeable time to a healthy rollout. The times are virtual, so they are exact.
 func TestHealthyRolloutTakesItsWatches(t *testing.T) {
+	needs.Time(t)
 	forEachRollout(t, func(f fixture, watches int) {
 		start := time.Now()
 		time.Sleep(time.Duration(watches) * defaultWatch)

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func wantInWhy(t *testing.T, c *Cluster, job, text string, want bool) {
@@ -14,6 +16,7 @@ func wantInWhy(t *testing.T, c *Cluster, job, text string, want bool) {
 }
 
 func TestWhyMentionsRecentFailure(t *testing.T) {
+	needs.Time(t)
 	Run(t, Config{Nodes: 1, Hosts: 1}, func(t *testing.T, c *Cluster) {
 		c.Dewar("job", "create", "--wait", c.JobFile("web", Service("")))
 		time.Sleep(61 * time.Minute)

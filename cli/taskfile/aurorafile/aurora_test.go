@@ -23,6 +23,7 @@ var rewrite = flag.Bool("rewrite", false, "update the golden files testdata/*.wa
 // TestFiles compares what each file of testdata defines, in YAML, with its .want file, and
 // reads that YAML again.
 func TestFiles(t *testing.T) {
+	needs.Time(t)
 	needs.Program(t, "python3")
 	t.Chdir("testdata")
 	names, err := filepath.Glob("*.*")
@@ -177,6 +178,7 @@ func TestNoPython(t *testing.T) {
 
 // TestTemplates runs the tests of the values themselves, which are in Python.
 func TestTemplates(t *testing.T) {
+	needs.Time(t)
 	python := needs.Program(t, "python3")
 	tests, err := os.ReadFile("templates_test.py")
 	if err != nil {

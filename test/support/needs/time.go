@@ -35,7 +35,8 @@ func Short() bool {
 	return true
 }
 
-// Time skips t if Short is true. It is for tests that take more than about a second.
+// Time skips t if Short is true. It is for tests that take more than about a second, or more than
+// a quarter of one in a package that has hundreds of tests.
 func Time(t testing.TB) {
 	t.Helper()
 	if Short() {
