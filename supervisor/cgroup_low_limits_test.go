@@ -18,6 +18,7 @@ import (
 // never gets an exit status that its command did not return, and its log never contains Dewar's
 // messages.
 func TestVeryLowLimits(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)

@@ -35,6 +35,7 @@ import (
 //   - Verdicts follow the probes. A restart budget works, and a recovered server is not stopped.
 //   - When space returns, all processes run again.
 func TestFullDiskHistories(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	requireCgroups(t, "memory")
@@ -50,6 +51,7 @@ func TestFullDiskHistories(t *testing.T) {
 
 // The supervisor dies at one step of making room, after a process has exited on the full disk.
 func TestKilledWhileMakingRoom(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	requireCgroups(t, "memory")
@@ -75,6 +77,7 @@ func TestKilledWhileMakingRoom(t *testing.T) {
 // A task that began under 0.13 has no spare, and cannot get one on a full disk. Its verdicts then
 // wait for space, so that its reserve remains for stops and exits.
 func TestFullDiskWithoutSpare(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	requireCgroups(t, "memory")

@@ -240,6 +240,7 @@ func TestQuotaWithConsole(t *testing.T) {
 
 // A service whose logs have filled its quota can write again, also while a program keeps its log open.
 func TestQuotaWithTrimmedLogs(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	eachQuota(t, func(t *testing.T, kind string) {
 		f := newQuotaFixture(t, kind, "nobody", 8<<20, `head -c 10000000 /dev/zero

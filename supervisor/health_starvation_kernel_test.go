@@ -64,6 +64,7 @@ func newStarvedFixture(t *testing.T, span time.Duration, change func(live *task.
 
 // A CPU-starved server is not killed.
 func TestCheckStarved(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	span := 3 * time.Second
@@ -83,6 +84,7 @@ func TestCheckStarved(t *testing.T) {
 
 // A CPU-starved server that really hangs is killed within the time reported by "dewar inspect".
 func TestCheckStarvedHung(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	check := task.DefaultCheck()
@@ -123,6 +125,7 @@ func TestCheckStarvedHung(t *testing.T) {
 // A server that shares its CPU with a busy loop gets more attempts to start than its check allows.
 // One that spins without ever listening is still killed.
 func TestSlowStartOnBusyCPU(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	requireCgroups(t, "cpu")

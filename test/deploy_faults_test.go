@@ -243,6 +243,7 @@ func (tr *switchTrial) expectOneVersion() {
 }
 
 func TestVersionStartsAfterFault(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	t.Parallel()

@@ -381,6 +381,7 @@ func TestTwoTasksOfOneNameAreResumed(t *testing.T) {
 
 // The shutdown finds no task at first, and must wait for the one that the worker starts.
 func TestSystemdShutdownBetweenTwoTasks(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	s := newStatefulShop(t)

@@ -40,6 +40,7 @@ func TestKilledDeploymentWithCgroups(t *testing.T) {
 }
 
 func TestKilledDeploymentUnderSystemd(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.AnyUser(t)
 	killAtEveryStep(t, func(t *testing.T) *shop {
@@ -98,6 +99,7 @@ func killAtEveryStep(t *testing.T, newShop func(*testing.T) *shop) {
 
 // TestGuideTimer runs the systemd units of the guide "Deploy to one host".
 func TestGuideTimer(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	f := newFixture(t)

@@ -87,6 +87,7 @@ func TestCommandsDuringWatch(t *testing.T) {
 }
 
 func TestWatchUnderSystemd(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	s := newShop(t, "cgroup")
 	s.inScope = true

@@ -326,6 +326,7 @@ func TestWaitingResumeKeepsNoDescriptor(t *testing.T) {
 
 // A worker that retries must not use up the time for which a shutdown waits for workers.
 func TestSystemdShutdownDuringFault(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	s := newStatefulShop(t)
@@ -346,6 +347,7 @@ func TestSystemdShutdownDuringFault(t *testing.T) {
 }
 
 func TestSystemdResumeOnFullDisk(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	s := newSmallShop(t)

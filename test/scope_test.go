@@ -171,6 +171,7 @@ func TestSystemdService(t *testing.T) {
 // TestSystemdScopeGone kills all processes in a task's scope, which systemd then
 // removes. The task can still be resumed, in another scope.
 func TestSystemdScopeGone(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	f := newFixture(t)
 	file := filepath.Join(t.TempDir(), "task.json")
@@ -197,6 +198,7 @@ func TestSystemdScopeGone(t *testing.T) {
 // TestSystemdScopesGone resumes several tasks with one command after systemd has removed their
 // scopes. Each gets cgroups again, and none fails.
 func TestSystemdScopesGone(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	f := newFixture(t)
 	file := filepath.Join(t.TempDir(), "task.json")

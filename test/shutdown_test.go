@@ -108,6 +108,7 @@ func TestSystemdShutdownOfLogin(t *testing.T) {
 // stops in order, even one whose scope existed before the package's units. Then exactly these
 // tasks are restarted.
 func TestSystemdShutdown(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	f := newFixture(t)
 	m := manager{t: t, dir: "/run/systemd/system"}

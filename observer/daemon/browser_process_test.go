@@ -10,6 +10,7 @@ import (
 )
 
 func TestBrowserFollowsCRLF(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	h := newHost(t)
 	h.run("one", `processes: [{name: p, cmdline: 'printf "first\r\n"; touch input; exec tail -f input'}]`)

@@ -116,6 +116,7 @@ func TestBrowser(t *testing.T) {
 
 // TestAlertLink goes from the link in a notification to the line that explains it, with one click.
 func TestAlertLink(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	h := newHost(t)
 	h.run("job-1", `
@@ -147,6 +148,7 @@ processes: [{name: p, max_failures: 1, cmdline: "seq 2000 >&2; echo no database 
 
 // TestHostileServer follows the link to a task's port. Its page tries to use the user's token.
 func TestHostileServer(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	h := newHost(t)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -168,6 +170,7 @@ func TestHostileServer(t *testing.T) {
 
 // TestManyTabs: a browser has six connections to a server, and each of these tabs watches a page.
 func TestManyTabs(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	h := newHost(t)
 	h.run("one", "processes: [{name: p, argv: [sleep, '1000']}]")
@@ -193,6 +196,7 @@ func TestManyTabs(t *testing.T) {
 
 // TestKeyboard goes to a task without a mouse, and searches without scripts.
 func TestKeyboard(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	h := newHost(t)
 	h.run("one", "processes: [{name: p, argv: [sleep, '1000']}]")

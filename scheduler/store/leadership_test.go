@@ -27,6 +27,7 @@ func TestFailedTransferStartsNewTerm(t *testing.T) {
 
 // The second transfer to a node that is receiving a large entry blocks inside raft.
 func TestStuckTransferStopsNode(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		leader, follower, link := v.openBehindLink()

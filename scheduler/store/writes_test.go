@@ -90,6 +90,8 @@ func TestHungLeaderStepsDown(t *testing.T) {
 
 // However soon after the timeout the disk returns, some node leads again.
 func TestDiskReturnsDuringStepDown(t *testing.T) {
+	needs.FullCheck(t)
+	needs.Time(t)
 	for _, extra := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond, time.Second} {
 		t.Run(fmt.Sprint("after ", extra), func(t *testing.T) {
 			runVirtual(t, func(t *testing.T, v *virtualNet) {
@@ -142,6 +144,7 @@ func TestHangWithoutElection(t *testing.T) {
 }
 
 func TestSlowDiskCausesNoElection(t *testing.T) {
+	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		c := v.configs(3)
 		c[0].chunkSize = 1 << 10

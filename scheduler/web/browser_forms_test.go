@@ -39,6 +39,7 @@ func (f *fixture) controlUpdate(actions ...fsm.Action) {
 }
 
 func TestBrowserRejectsOutdatedForms(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	const cronKey = "www/prod/cron"
 	drain := func(f *fixture, reason string) {
@@ -72,6 +73,7 @@ func TestBrowserRejectsOutdatedForms(t *testing.T) {
 }
 
 func TestBrowserKeepsRejectedSize(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newRunningFixture(t, service.Loop{})
 	tab := browser.New(t).Open(f.url+"/change?do=scale&job="+webKey, "409")

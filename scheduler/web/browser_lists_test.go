@@ -11,6 +11,7 @@ import (
 )
 
 func TestBrowserSearchesWhatRowsShow(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newRunningFixture(t, service.Loop{})
 	f.create("www/prod/report", `cron_schedule: "0 4 * * *"`)
@@ -26,6 +27,7 @@ func TestBrowserSearchesWhatRowsShow(t *testing.T) {
 }
 
 func TestBrowserShowsLostHost(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newRunningFixture(t, service.Loop{})
 	tab := browser.New(t).Open(f.url + hostURL("host1"))
@@ -41,6 +43,7 @@ func TestBrowserShowsLostHost(t *testing.T) {
 }
 
 func TestBrowserShowsJobWithoutInstances(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newFixture(t, service.Loop{})
 	f.propose(fsm.Event{Upgraded: &fsm.Upgraded{Format: fsm.Format}})
@@ -52,6 +55,7 @@ func TestBrowserShowsJobWithoutInstances(t *testing.T) {
 }
 
 func TestBrowserListsInstantUpdateInOrder(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newRunningFixture(t, service.Loop{})
 	f.propose(fsm.Event{Updated: &fsm.Updated{Job: f.newJob(webKey, "service: true, instances: 3, contact: ann", "secret1")}})

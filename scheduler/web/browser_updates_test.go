@@ -24,6 +24,7 @@ func TestBrowserFollowsCanary(t *testing.T) {
 }
 
 func TestBrowserFollowsRevisions(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	f := newRunningFixture(t, service.Loop{})
 	f.startCanary()

@@ -34,6 +34,7 @@ func (f fixture) expectCronFailing(key, problem string) {
 }
 
 func TestFailingCronJobs(t *testing.T) {
+	needs.Time(t)
 	promtool := needs.Program(t, "promtool")
 	const often = "cron_schedule: '*/10 * * * *', "
 	const rarely = "cron_schedule: '10,30 * * * *', "
@@ -194,6 +195,7 @@ func (c *scriptedCron) check(f fixture) {
 
 // The scheduler is down between the nights, because an idle day costs over a second of CPU time.
 func TestFiveWeeksOfCronRuns(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	jobs := []*scriptedCron{
 		{name: "nightly", schedule: "5 0 * * *", plan: "f..hh.f"},

@@ -71,7 +71,14 @@ func TestReleases(t *testing.T) {
 
 	var early, late []func()
 	add := func(name string, p *platform, opts options, test func(*service)) {
-		run := func() { t.Run(name, func(t *testing.T) { test(newService(t, p)) }) }
+		run := func() {
+			t.Run(name, func(t *testing.T) {
+				if p.isCluster {
+					needs.FullCheck(t)
+				}
+				test(newService(t, p))
+			})
+		}
 		if opts.runsLast {
 			late = append(late, run)
 		} else {

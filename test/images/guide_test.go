@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/registry"
 )
 
 // The guide's examples that require a registry serve requests. Like the official images, these start
 // as root, switch to another user, and listen on the default port.
 func TestContainersGuide(t *testing.T) {
+	needs.FullCheck(t)
 	requireImages(t)
 	page, err := os.ReadFile("../../docs/guides/containers.md")
 	examples := regexp.MustCompile("(?s)# Requires a registry[^`]*").FindAllString(string(page), -1)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/registry"
 )
 
@@ -88,6 +89,7 @@ func storageTask(name, images string, processes ...storageProcess) string {
 
 // Each version of a task finds the rows of the earlier ones, and the volume stays private.
 func TestStorageSurvivesEdits(t *testing.T) {
+	needs.FullCheck(t)
 	images := storageImages(t)
 	type version []storageProcess
 	var unrecorded version // runs no task, but leaves the volume as release 0.5 does

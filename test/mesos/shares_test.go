@@ -42,6 +42,7 @@ func (f *fixture) killAll(ids ...string) {
 
 // The tasks of an agent that creates no cgroups divide a CPU in proportion to their CPUs.
 func TestSystemdTasksShareCPU(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	loops := cpuload.New(t)

@@ -62,6 +62,7 @@ func underShell(t mesos.TaskInfo) mesos.TaskInfo {
 // Restarting the agent's service kills no process of a container, not even the first, and the
 // limits stay in force.
 func TestSystemdAgentRestarts(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	const service, unit = "dewar-test-agent", "/run/systemd/system/dewar-test-agent.service"
@@ -166,6 +167,7 @@ func cgroupOf(t *testing.T, pid int) string {
 // The limits of a task are enforced, and the update names the process that exceeded
 // the memory limit.
 func TestSystemdLimits(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	f := newFixture(t)
@@ -208,6 +210,7 @@ func encodeWithLimits(t *testing.T, r task.Resources, processes ...task.Process)
 // Processes that are hard to kill have exited by the time the framework gets the terminal
 // update, and the container's scope is removed.
 func TestSystemdHardToKill(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Systemd(t)
 	needs.Root(t)
 	f := newFixture(t)

@@ -42,6 +42,7 @@ func TestAgentWithIsolators(t *testing.T) {
 // This covers what differs without an image, and overload. Unlike a job with an image, whose probes
 // take 12 seconds there, it is fast enough for a guest.
 func TestPlainJobWithIsolators(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	needs.Time(t)
 	for _, layout := range []string{"v1", "leaf"} {

@@ -49,6 +49,7 @@ jobs:
 // The page of an instance shows its processes and checks once the observer of its host responds, and
 // follows them without a reload.
 func TestBrowserShowsProcessesAndChecks(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	b := browser.New(t)

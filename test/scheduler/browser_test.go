@@ -66,6 +66,7 @@ func (o operator) signIn(what string) {
 
 // An operator uses a browser to diagnose and change a `dewar local` cluster.
 func TestBrowserOnCluster(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	b := browser.New(t)

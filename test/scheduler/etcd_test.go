@@ -185,6 +185,7 @@ func (f *etcdFixture) checkData() {
 }
 
 func TestEtcdExample(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	needs.Program(t, "etcd")

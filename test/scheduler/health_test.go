@@ -71,6 +71,7 @@ type healthCluster struct {
 // Every recipe of the manual runs as a service and is broken in every way. All consumers of the
 // health summary must agree on its state, both before and after.
 func TestHealthConsumersAgree(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	promtool := needs.Program(t, "promtool")
 	h := newHealthCluster(t)

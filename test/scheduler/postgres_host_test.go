@@ -14,6 +14,7 @@ import (
 
 // TestPostgresBackupOnHost backs up and restores the manual's database task, by the manual.
 func TestPostgresBackupOnHost(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Root(t)
 	needs.Time(t)
 	needs.File(t, "/usr/lib/postgresql/*/bin/postgres")

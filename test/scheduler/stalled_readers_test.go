@@ -20,6 +20,7 @@ import (
 // Clients that do not read their responses about a large job neither exhaust the scheduler's memory
 // nor keep others out.
 func TestStalledReaders(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	const readers, instances, maxMemory = 1000, 4000, 200 << 20
 	const thriftCall = `[1,"getTasksStatus",1,0,{"1":{"rec":{}}}]`

@@ -11,7 +11,6 @@ import (
 // io.weight divides a busy disk between the processes of a task and between tasks, with either
 // mechanism of the kernel, and follows a resize.
 func TestIOWeights(t *testing.T) {
-	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV1Guest|needs.InV2Guest|needs.InOtherGuests)
 	requireController(t, "io")
 	for name, enable := range map[string]func(*testing.T, string){"bfq": useBFQ, "iocost": useIOCost} {
@@ -37,7 +36,6 @@ func TestIOWeights(t *testing.T) {
 // In scopes, the weights keep their proportion although systemd scales them for BFQ, and survive
 // a daemon-reload.
 func TestSystemdIOWeights(t *testing.T) {
-	needs.FullCheck(t)
 	needs.Systemd(t)
 	f := newFixture(t)
 	useBFQ(t, f.useNewDisk(slowDisk))

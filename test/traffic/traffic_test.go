@@ -14,6 +14,7 @@ import (
 const eventsPerCluster = 3
 
 func TestNoRequestFails(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	for _, program := range Programs {

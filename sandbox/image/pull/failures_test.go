@@ -69,6 +69,7 @@ func listStore(t *testing.T, s image.Store) string {
 
 // After each kill, the next pull produces the same store as an uninterrupted one.
 func TestKilledPulls(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	s, _ := smallStore(t, "64m")
 	imageName := newRegistry(t, exampleImage(), nil)

@@ -30,7 +30,6 @@ func vmCommand(t *testing.T, args ...string) *exec.Cmd {
 
 // TestGuests boots several guests in parallel.
 func TestGuests(t *testing.T) {
-	needs.FullCheck(t)
 	needs.Guest(t)
 	if out, err := vmCommand(t, "-fetch").CombinedOutput(); err != nil {
 		t.Fatalf("vm -fetch: %v\n%s", err, out)
@@ -65,7 +64,6 @@ func TestGuests(t *testing.T) {
 // The kernel patches its scheduler whenever the first CPU limit is set or the last is removed.
 // With a host thread per CPU, a guest hangs after a few hundred changes.
 func TestGuestSurvivesKernelPatching(t *testing.T) {
-	needs.FullCheck(t)
 	const script = `mkdir /sys/fs/cgroup/limited
 while :; do /bin/true; done >/dev/null 2>&1 &
 for i in $(seq "$0"); do
