@@ -2,7 +2,7 @@
 # make run        build, then show a cluster recovering from a lost agent and a bad update
 # make test       run the quick tests, and print how many are left to make check
 # make ci         run what CI runs, and print what is left to make check
-# make ci-PART    run one part of make ci: lint, readme, units, suites, host, cluster or simulation
+# make ci-PART    run one part of make ci: lint, quick, units, suites, host, cluster or simulation
 # make check      run every check; required before a release
 # make readme     run the README's commands in a minimal Debian, as root and as an ordinary user
 # make lint       check Python and shell files
@@ -36,7 +36,11 @@ LINK     = -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.dat
 # Programs and test binaries are stripped, so debug information would only cost time (9%).
 # test/support/programs/build.go builds the programs for tests with the same flags.
 PURE = netgo,osusergo
-export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE) -gcflags=all=-dwarf=false)
+
+# The compiler, the linker and vet collect garbage only near this limit, which saves a fifth of their
+# CPU time. In the environment, these variables would also reach the tests.
+TOOLEXEC = -toolexec=env GOGC=off GOMEMLIMIT=512MiB
+export GOFLAGS := $(strip $(GOFLAGS) -trimpath -buildvcs=false -tags=$(PURE) -gcflags=all=-dwarf=false "$(TOOLEXEC)")
 
 # Go 1.21 and newer fetch the toolchain that go.mod names. If that fails, use the installed one.
 ifeq ($(shell command -v go >/dev/null && ! go version >/dev/null && echo failed),failed)
@@ -58,7 +62,7 @@ LINK_STATIC = echo 'int main(void) { return 0; }' | $$(go env CC) -static -x c -
 OWN = go run ./test/cmd/newgroups --
 
 .DEFAULT_GOAL = build
-.PHONY: build go container run test ci ci-lint ci-readme check fmt vet staticcheck lint test-vm vuln lanes readme soak bench sim fuzz dist clean
+.PHONY: build go container run test ci ci-lint ci-quick check fmt vet staticcheck lint test-vm vuln lanes readme soak bench sim fuzz dist clean
 
 build: go
 	@mkdir -p $(BIN)
@@ -97,16 +101,15 @@ test: go
 	$(OWN) go run ./test/cmd/lanes $(LANES) $(PACKAGES)
 
 # The summary of the lanes is repeated at the end, because it says what is left to make check.
-ci: fmt vet staticcheck lint
+ci: ci-lint ci-quick
 	@summary=$$(mktemp) && trap 'rm -f "$$summary"' EXIT && \
 	$(MAKE) --no-print-directory test LANES="-ci -summary $$summary" </dev/null && \
-	$(MAKE) --no-print-directory readme HOSTS=user && \
-	echo "make ci: ok" && cat "$$summary" && echo "  make readme as root, and make vuln"
+	echo "make ci: ok" && cat "$$summary" && echo "  make readme and make vuln"
 
 # The parts of make ci, for parallel jobs. test/cmd/lanes/parts.go divides the packages.
 ci-lint: fmt vet staticcheck lint
-ci-readme:
-	@$(MAKE) --no-print-directory readme HOSTS=user
+ci-quick:
+	@$(MAKE) --no-print-directory test </dev/null
 ci-%:
 	@$(MAKE) --no-print-directory test LANES="-ci -part $*" </dev/null
 
@@ -117,14 +120,17 @@ check: fmt vet staticcheck lint lanes readme
 fmt:
 	@bad=$$(gofmt -l .); if [ -n "$$bad" ]; then echo "not formatted (run gofmt -w .): $$bad"; exit 1; fi
 
-# Collecting garbage less often saves a quarter of the analyzers' CPU time.
-vet staticcheck: export GOGC = 400
+# The directories with files that only these tags select.
+OTHER_TAGS = crashpoints,seccomp
+TAGGED     = $(sort $(dir $(shell grep -rlE --include='*.go' '^//go:build .*(crashpoints|seccomp)' .)))
 
 # With the tags on its command line, go vet would analyze every dependency again.
 vet:
 	go vet ./...
-	GOFLAGS='$(GOFLAGS) -tags=$(PURE),crashpoints,seccomp' go vet ./...
+	GOFLAGS='$(GOFLAGS) -tags=$(PURE),$(OTHER_TAGS)' go vet $(TAGGED)
 
+# Collecting garbage less often saves a quarter of its CPU time.
+staticcheck: export GOGC = 400
 staticcheck:
 	@go run $(STATICCHECK) -version || { echo "staticcheck could not be fetched or built; the Go module proxy must be reachable"; exit 1; }
 	go run $(STATICCHECK) ./...

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [ci-lint, ci-readme, ci-units, ci-suites, ci-host, ci-cluster, ci-simulation]
+        target: [ci-lint, ci-quick, ci-units, ci-suites, ci-host, ci-cluster, ci-simulation]
         go: ["1.26"]
         include:
           - {target: test, go: stable}

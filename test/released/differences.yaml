@@ -1,4 +1,4 @@
-# The ways in which the tree behaves differently from the last release. Any other one fails make ci.
+# The ways in which the tree behaves differently from the last release. Any other one fails make check.
 #
 # An entry has exactly one reason:
 #

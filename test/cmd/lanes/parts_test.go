@@ -122,7 +122,7 @@ func commandsOfTarget(t *testing.T, target string) []string {
 	if err := os.Symlink(makefile, filepath.Join(dir, "Makefile")); err != nil {
 		t.Fatal(err)
 	}
-	const standIn = "#!/bin/sh\necho ${HOSTS:+HOSTS=$HOSTS} ${0##*/} $* >>commands\n"
+	const standIn = "#!/bin/sh\necho ${0##*/} $* >>commands\n"
 	for _, name := range []string{"go", "gofmt", "bash"} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(standIn), 0o755); err != nil {
 			t.Fatal(err)

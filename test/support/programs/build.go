@@ -17,7 +17,7 @@ const pureTags = "netgo,osusergo"
 
 // commonFlags are the other flags of the Makefile. Builds share compiled packages only if their
 // flags are the same.
-var commonFlags = []string{"-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false"}
+var commonFlags = []string{"-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false", "-toolexec=env GOGC=off GOMEMLIMIT=512MiB"}
 
 // target is one invocation of go build. The flags match the Makefile.
 type target struct {
