@@ -8,7 +8,7 @@ import (
 )
 
 // TestReadme checks that the README's first screen has the picture and the two commands,
-// and that make ci and make check run those commands.
+// that make check runs those commands on a fresh host, and that make ci runs make test.
 func TestReadme(t *testing.T) {
 	readme, makefile := text(t, "../README.md"), text(t, "../Makefile")
 	first := strings.Join(strings.SplitN(readme, "\n", 21)[:20], "\n")
@@ -29,8 +29,8 @@ func TestReadme(t *testing.T) {
 	if !regexp.MustCompile(`(?ms)^check:[^\n]* readme$.*^readme:\n\t@bash test/cmd/fresh\.sh`).MatchString(makefile) {
 		t.Error("make check does not run test/cmd/fresh.sh")
 	}
-	if !regexp.MustCompile(`(?m)^ci:.*(\n\t.*)*\$\(MAKE\).* readme `).MatchString(makefile) {
-		t.Error("make ci does not run make readme")
+	if !regexp.MustCompile(`(?ms)^ci:[^\n]* ci-quick$.*^ci-quick:\n\t@\$\(MAKE\) --no-print-directory test <`).MatchString(makefile) {
+		t.Error("make ci does not run make test")
 	}
 }
 
