@@ -30,13 +30,13 @@ type testPackage struct {
 }
 
 // loadPackages returns the matching packages that have tests. Those likely to take longest
-// come first, so that they start early: integration packages, and larger before smaller.
+// come first, so that they start early: integration packages and other suites, and larger before smaller.
 func loadPackages(tree string, patterns []string) ([]*testPackage, error) {
 	out, err := goTool(tree, append([]string{"list", "-json=ImportPath,Dir,Imports,GoFiles,TestGoFiles,XTestGoFiles"}, patterns...)...)
 	if err != nil {
 		return nil, err
 	}
-	var integration, unit []*testPackage
+	var suites, unit []*testPackage
 	for dec := json.NewDecoder(strings.NewReader(out)); dec.More(); {
 		p := new(testPackage)
 		if err := dec.Decode(p); err != nil {
@@ -45,16 +45,18 @@ func loadPackages(tree string, patterns []string) ([]*testPackage, error) {
 		if err := p.scan(); err != nil {
 			return nil, err
 		}
-		if p.declared.Integration {
-			integration = append(integration, p)
-		} else if p.testBytes > 0 {
+		switch {
+		case p.testBytes == 0:
+		case p.declared.Integration || filepath.Base(filepath.Dir(p.Dir)) == "test":
+			suites = append(suites, p)
+		default:
 			unit = append(unit, p)
 		}
 	}
 	largestFirst := func(a, b *testPackage) int { return cmp.Compare(b.testBytes, a.testBytes) }
-	slices.SortStableFunc(integration, largestFirst)
+	slices.SortStableFunc(suites, largestFirst)
 	slices.SortStableFunc(unit, largestFirst)
-	return append(integration, unit...), nil
+	return append(suites, unit...), nil
 }
 
 func (p *testPackage) scan() (err error) {
