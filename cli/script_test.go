@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +30,8 @@ import (
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/wait"
 )
+
+const scriptDir = "testdata/script"
 
 // TestScripts runs testdata/script/*.txt with the release binaries. In addition
 // to testscript's own commands there are
@@ -56,7 +59,7 @@ func TestScripts(t *testing.T) {
 	bin := programs.Dir(t)
 	var held scriptLocks
 	testscript.Run(t, testscript.Params{
-		Dir:                 "testdata/script",
+		Dir:                 scriptDir,
 		Deadline:            time.Now().Add(15 * time.Minute), // for all scripts, while other lanes are running
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -75,7 +78,11 @@ func TestScripts(t *testing.T) {
 const mesosRunsDir = "mesos/slaves/S1/frameworks/F1/executors/E1/runs"
 
 func setUpScript(env *testscript.Env, bin string) error {
-	needs.Programs(env.T().(testing.TB))
+	t := env.T().(testing.TB)
+	needs.Programs(t)
+	if !isAboutUsers(t) {
+		needs.FullCheckIn(t, "user")
+	}
 	root := filepath.Join(env.WorkDir, "tasks")
 	currentUser, err := user.Current()
 	if err != nil {
@@ -95,6 +102,18 @@ func setUpScript(env *testscript.Env, bin string) error {
 	env.Defer(func() { killAllTasks(bin, root); assertKnownFiles(env, root) })
 	env.Defer(func() { killAllTasks(bin, filepath.Join(env.WorkDir, mesosRunsDir)) })
 	return nil
+}
+
+// userCondition matches the conditions with which a script treats an ordinary user differently.
+var userCondition = regexp.MustCompile(`\[!?(root|user|nocgroups)\]`)
+
+// isAboutUsers reports whether the script of a subtest has a userCondition.
+func isAboutUsers(t testing.TB) bool {
+	script, err := os.ReadFile(filepath.Join(scriptDir, filepath.Base(t.Name())+".txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return userCondition.Match(script)
 }
 
 // killAllTasks kills the tasks that a script left behind and removes their cgroups. It also

@@ -21,6 +21,7 @@ import (
 // TestMemoryLevelsOff repeats each failure that a shim can meet without end. After a warm-up,
 // twice as many failures again must not raise the shim's peak memory.
 func TestMemoryLevelsOff(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	// In kB. The runtime's tables grow by up to this much during the first ten collections, which
 	// the warm-up may not cover. A shim that never collects grows by twice as much or more.

@@ -328,6 +328,7 @@ func checkFinishedRecord(t *testing.T, last machine.Record, state machine.TaskSt
 
 // A task is not reported as lost while it has an unkillable process.
 func TestContainedTaskWithUnkillableProcess(t *testing.T) {
+	needs.FullCheckIn(t, "v2")
 	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	needs.Root(t)

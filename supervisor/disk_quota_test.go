@@ -113,6 +113,7 @@ func (f *fixture) waitQuotaReleased(task string, q disk.Quota) {
 
 // On ext4, root can exceed the quota, so the watcher fails the task.
 func TestQuotaForRoot(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	t.Run("ext4", func(t *testing.T) {
 		f := newQuotaFixture(t, "ext4", "", 1<<20, `head -c 3000000 /dev/zero > big; exec sleep 1000`)
@@ -160,6 +161,7 @@ func TestExhaustedQuotaIsNotFullDisk(t *testing.T) {
 
 // A task that only requests a warning is not stopped.
 func TestQuotaWarns(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	eachQuota(t, func(t *testing.T, kind string) {
 		f := newQuotaFixture(t, kind, "nobody", 1<<20, `head -c 3000000 /dev/zero > big || exit 3; while [ ! -e go ]; do sleep 0.01; done`)
@@ -176,6 +178,7 @@ func TestQuotaWarns(t *testing.T) {
 
 // If the kernel rejects a quota, the task fails before it starts.
 func TestQuotaDenied(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	eachQuota(t, func(t *testing.T, kind string) {
 		f := newQuotaFixture(t, kind, "nobody", 100, `: > up`)
@@ -193,6 +196,7 @@ func TestQuotaDenied(t *testing.T) {
 // the next one sets it. Any quota left by the last supervisor is released when the task is
 // removed.
 func TestQuotaIsResumed(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	eachQuota(t, func(t *testing.T, kind string) {
 		f := newQuotaFixture(t, kind, "nobody", 1<<20, exceedQuotaScript)
@@ -228,6 +232,7 @@ func TestQuotaIsResumed(t *testing.T) {
 
 // The container's stdout is outside the sandbox, and so outside its quota.
 func TestQuotaWithConsole(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Repeat(t, needs.InV2Guest)
 	f := newQuotaFixture(t, "xfs", "nobody", 1<<20, "exec sleep 1000")
 	f.editLaunch(func(l *task.Launch) { l.Task.Processes[0].Logger.Destination = task.ToBoth })

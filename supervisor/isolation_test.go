@@ -265,6 +265,7 @@ func TestIsolationWithoutSupervisor(t *testing.T) {
 
 // The result of an isolated run is the same wherever the supervisor dies.
 func TestIsolationSupervisorDiesAtEveryPoint(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	none := shellProcess("none", "")
 	none.Argv = []string{"nonesuch"}

@@ -164,6 +164,7 @@ func duplicateLastRecord(t *testing.T, dir task.Dir) {
 // A supervisor may die while killing a quarantined task. The task never appears unstarted, and
 // the original journal is the one kept.
 func TestQuarantineDiesAtEveryPoint(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	for point := 1; point <= 8; point++ {
@@ -208,6 +209,7 @@ func quarantineDies(t *testing.T, point int, corrupt func(dir task.Dir)) {
 
 // The same applies if the journal cannot be hard-linked.
 func TestQuarantineWithDirectoryDiesAtEveryPoint(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	for point := 1; point <= 11; point++ {

@@ -142,6 +142,7 @@ func TestSupervisorDiesAtEveryPoint(t *testing.T) {
 // The supervisor is killed repeatedly at arbitrary times until the task finishes. The intervals
 // grow so that the task also finishes on a busy host.
 func TestSupervisorDiesOften(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	needs.AnyUser(t)

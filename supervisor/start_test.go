@@ -14,6 +14,7 @@ import (
 
 // A process that cannot be started has failed with a reason, and has no exit status.
 func TestCannotStart(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	plain := t.TempDir() + "/plain"
 	if err := os.WriteFile(plain, []byte("text"), 0o644); err != nil {

@@ -139,6 +139,7 @@ func TestKilledWorkerInStatusAndMetrics(t *testing.T) {
 }
 
 func TestWhyLeadsToCapture(t *testing.T) {
+	needs.FullCheck(t)
 	s := newShell(t)
 	s.startAPI("argv: [sleep, '1000'], restart: always, check: {initial_interval: 0, timeout: 10s, shell: exit 1, capture: echo deadlock found}")
 	command := regexp.MustCompile(`run "less .*?(/runs/\S+)"`)

@@ -46,6 +46,7 @@ func TestConcurrentDeploysLeaveOneVersion(t *testing.T) {
 }
 
 func TestDeployLosesPower(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	mkfs := needs.Program(t, "mkfs.ext4")

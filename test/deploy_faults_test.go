@@ -313,6 +313,7 @@ func crashWithPendingNotification(t *testing.T) {
 
 // The space that is left decides at which of its files the new task fails.
 func TestReplacementOnNearlyFullDisk(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	t.Parallel()
@@ -362,6 +363,7 @@ func TestStopCancelsStartDuringFault(t *testing.T) {
 
 // A pipeline gets its failure. The service returns when the fault ends, or by another operation.
 func TestLastingFault(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	t.Parallel()

@@ -187,6 +187,7 @@ func forEachStep(t *testing.T, test func(t *testing.T, version, step, want strin
 }
 
 func TestShutdownAtEveryStepOfDeployment(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.AnyUser(t)
 	t.Parallel()

@@ -93,6 +93,7 @@ func (s *shop) failDisk() {
 
 // The operator must unmount a failed disk to repair it, so no worker may keep it busy.
 func TestRetryReleasesFailedDisk(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	needs.Root(t)
 	mkfs := needs.Program(t, "mkfs.ext4")

@@ -13,6 +13,7 @@ import (
 // The frozen logs are applied twice in the current format. One state has every sentence about a task
 // turned to upper case after each event, so that no rule can recognize it.
 func TestRewordedMessagesChangeNothingElse(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	for _, log := range readFrozenLogs(t, LastReleaseFormat) {
 		plain := &State{Format: Format}

@@ -53,6 +53,7 @@ func smallDisk(t *testing.T, megabytes int) (dir string, ok bool) {
 // TestFullDisk lets proposals fill a disk gradually. Then another program fills the rest
 // at once, and the node is restarted.
 func TestFullDisk(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	dir, ok := smallDisk(t, 100)
 	if !ok {

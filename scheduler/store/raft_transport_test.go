@@ -98,6 +98,7 @@ func lagOf(t *testing.T, observer, node *Store) (lag uint64, known bool) {
 
 // A follower catches up although no connection lasts for its whole backlog.
 func TestBatchesAreBoundedInBytes(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		leader, follower, link := v.openBehindLink()

@@ -144,6 +144,7 @@ func TestHangWithoutElection(t *testing.T) {
 }
 
 func TestSlowDiskCausesNoElection(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	runVirtual(t, func(t *testing.T, v *virtualNet) {
 		c := v.configs(3)

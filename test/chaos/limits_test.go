@@ -48,6 +48,7 @@ var limitCases = []limitCase{
 // supervisor. The kernel still enforces them, and the next supervisor reports what
 // happened.
 func TestLimitsWithoutSupervisor(t *testing.T) {
+	needs.FullCheckIn(t, "v2")
 	needs.AnyUser(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest|needs.InOtherGuests)
 	for _, l := range limitCases {

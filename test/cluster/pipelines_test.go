@@ -135,6 +135,7 @@ func (f fixture) checkPipeline(r appRelease, in *invocation, hasRival bool) {
 }
 
 func TestPairsOfPipelines(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	kinds := []appRelease{{}, {}, {}, {}, {serve: "exit=7s"}, {serve: "exit=0s"}, {serve: "ready=never"}, {migration: "status=1"}}
 	statuses := map[int]int{}

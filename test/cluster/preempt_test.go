@@ -10,6 +10,7 @@ import (
 )
 
 func TestPreemptionOnBusyCluster(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	for _, c := range []struct {
 		name    string

@@ -28,9 +28,11 @@ var (
 	shrinks      = flag.Bool("shrink", true, "shorten the first history that fails, instead of printing its log")
 )
 
-// The numbers of histories take about 4 and 80 seconds of one core. A soak multiplies the second.
+// The numbers of histories in make test, make ci and make check. Each takes up to a second of one core. A soak
+// multiplies the last number.
 const (
 	shortHistories = 4
+	ciHistories    = 37
 	fullHistories  = 148
 )
 
@@ -38,8 +40,11 @@ const (
 // so a violation may not appear in every run.
 func TestSimulation(t *testing.T) {
 	count := soak.Times(t, fullHistories)
-	if needs.Short() {
+	switch {
+	case needs.Short():
 		count = shortHistories
+	case needs.InCI():
+		count = ciHistories
 	}
 	count = cmp.Or(*historyCount, count)
 	var requests sync.Map

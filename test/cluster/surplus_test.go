@@ -15,6 +15,7 @@ func occupy(host string, cpu float64) func(fixture) {
 }
 
 func TestNarrowedUpdateGivesUpNoHost(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	const narrowed = "instances: all, constraints: {host: host1}"
 	all := checked("instances: all", "1", "v1")

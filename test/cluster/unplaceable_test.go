@@ -27,6 +27,7 @@ func (f fixture) addRival() {
 }
 
 func TestUnplaceableUpdateIsRolledBack(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Time(t)
 	const typo = ", constraints: {rack: r9}"
 	for _, c := range []struct {

@@ -75,6 +75,7 @@ func newHostWithACLs(t *testing.T) *host {
 }
 
 func TestDataIsClosedToOtherAccounts(t *testing.T) {
+	needs.FullCheckIn(t, "v2")
 	needs.Root(t)
 	needs.Repeat(t, needs.InV2Guest)
 	const privateUsers = "isolation: {users: private}\n"

@@ -105,6 +105,7 @@ func TestCgroupMountsWithPrivateNetwork(t *testing.T) {
 }
 
 func TestWritesIntoImageCountAsDisk(t *testing.T) {
+	needs.FullCheck(t)
 	image := pushSmallImage(t, "")
 	forEachMode(t, []mode{asRoot, asOrdinary}, func(_ *testing.T, f *fixture) {
 		f.start("a", "name: t\nimage: "+image+"\nresources: {disk: 1MB}\nprocesses: [{name: main, argv: [sh, -c, 'cp /bin/busybox /a; cp /a /b; exec sleep 600']}]")

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/programs"
 	"github.com/dewarhq/dewar/test/support/registry"
 	"github.com/dewarhq/dewar/test/support/soak"
@@ -37,6 +38,7 @@ func (f *fixture) processes(text string) (pids []int) {
 // namespaces and its copies of layers. The task must then run once, with the right owners, and
 // leak nothing.
 func TestKillDuringSetup(t *testing.T) {
+	needs.FullCheck(t)
 	image := pushSmallImage(t, "web")
 	forEachMode(t, []mode{asRoot, onOldKernel, asOrdinary}, func(t *testing.T, f *fixture) {
 		times := soak.Times(t, 3)

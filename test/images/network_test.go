@@ -188,6 +188,7 @@ func TestPrivateNetwork(t *testing.T) {
 }
 
 func TestNetworkAfterKills(t *testing.T) {
+	needs.FullCheck(t)
 	forEachNetHost(t, []mode{asRoot, asOrdinary}, func(m *netHost) {
 		m.start("a", m.serverTask("8080", ""))
 		m.connect("a", 8080)

@@ -206,6 +206,7 @@ func TestUnrecordedStorageWithLeftovers(t *testing.T) {
 
 // Neither a later process nor the next task undoes a chown, although web has files and owns the path.
 func TestStorageKeepsChown(t *testing.T) {
+	needs.FullCheck(t)
 	images := storageImages(t)
 	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
 		for i, step := range []struct{ script, want string }{

@@ -5,10 +5,13 @@ import (
 	"os"
 	"syscall"
 	"testing"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A deleted .tmp is back for the next run, after a restart of the process or of the whole task.
 func TestDeletedTmpDirIsRestored(t *testing.T) {
+	needs.FullCheck(t)
 	image := pushSmallImage(t, "")
 	forEachMode(t, []mode{asRoot, forRole, asOrdinary}, func(_ *testing.T, f *fixture) {
 		f.must(os.Chmod(f.dir, 0o755))

@@ -37,6 +37,7 @@ type troubledCluster struct {
 // The page of an instance has the cause of its trouble, its host, ports and revision on the first screen, and
 // each of them once, with and without an observer.
 func TestBrowserShowsCause(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	needs.Program(t, "python3")

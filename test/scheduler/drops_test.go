@@ -15,6 +15,7 @@ import (
 // The only agent cannot create sandboxes, as on a full disk. The job backs off and reports why, and
 // runs after the repair.
 func TestAgentCannotCreateSandbox(t *testing.T) {
+	needs.FullCheck(t)
 	needs.AnyUser(t)
 	needs.Time(t)
 	t.Parallel()

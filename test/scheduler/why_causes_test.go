@@ -134,6 +134,7 @@ func agentFailures(c cliUser) []stagedFailure {
 
 // For each kind of failure, job why gives the cause that dewar why gives on the host.
 func TestJobWhyMatchesHost(t *testing.T) {
+	needs.FullCheck(t)
 	needs.Root(t)
 	needs.Time(t)
 	needs.Program(t, "perl")

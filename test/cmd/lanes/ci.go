@@ -37,7 +37,7 @@ func (p *planner) reportLeftToFullCheck(w io.Writer, lanes []results) {
 	printf(w, "left to make check:\n")
 	printf(w, "  lanes %s\n", strings.Join(fullCheckLanes, ", "))
 	if os.Geteuid() == 0 {
-		printf(w, "  lane %s: all but the smoke tests, the CLI scripts and the tests that require an ordinary user\n", userLane)
+		printf(w, "  lane %s: all but the smoke tests, and the tests and CLI scripts that are about an ordinary user\n", userLane)
 	} else {
 		printf(w, "  all that requires root, including the guests and make readme\n")
 	}

@@ -89,10 +89,21 @@ const ReasonFullCheck = Prefix + "make check"
 // FullCheck skips t in make ci. It is for expensive tests of what rarely breaks.
 func FullCheck(t testing.TB) {
 	t.Helper()
-	if os.Getenv(CIEnv) == "1" {
+	if InCI() {
 		t.Skip(ReasonFullCheck)
 	}
 }
+
+// FullCheckIn is like FullCheck, but only for the repetition of t in the named guest or user lane.
+func FullCheckIn(t testing.TB, lane string) {
+	t.Helper()
+	if os.Getenv("DEWAR_LANE") == lane {
+		FullCheck(t)
+	}
+}
+
+// InCI reports whether the tests run in make ci, which may repeat less than make check.
+func InCI() bool { return os.Getenv(CIEnv) == "1" }
 
 // Package declares properties of all tests of a package. test/cmd/lanes finds it in any test file:
 //
