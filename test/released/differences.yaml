@@ -16,3 +16,9 @@
 #     match       a regular expression for what it prints about this difference, and about no other
 #
 # Prefer edits: a Go test may stop at a declared failure, and then checks nothing further.
+
+- step: has a `max-log-format` below 12
+  edits:
+    - {file: test/scheduler/going_back_test.go, old: programs.LastRelease().LogFormat, new: "12"}
+  failures:
+    - {test: test/scheduler TestStoredJobStaysOpen, match: 'invalid --max-log-format 11'}
