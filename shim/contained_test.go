@@ -13,6 +13,7 @@ import (
 
 	"github.com/dewarhq/dewar/shim/protocol"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // withContainer starts the shim as a Mesos agent does, without a directory in the arguments.
@@ -56,6 +57,7 @@ func TestContained(t *testing.T) {
 // Volumes, whether links or mounts, stay where the agent put them. None may have the name
 // of a file in a task's directory.
 func TestVolumeLinks(t *testing.T) {
+	needs.Time(t)
 	dir := newDir(t)
 	volume := t.TempDir()
 	if err := errors.Join(os.Remove(filepath.Join(string(dir), "sandbox")), os.Symlink(volume, filepath.Join(string(dir), "data")), os.Symlink("data", filepath.Join(string(dir), "fetched"))); err != nil {

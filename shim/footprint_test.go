@@ -142,6 +142,7 @@ func (f *fixture) idleMemory() (private, pss int) {
 // TestMemoryAfterGC checks that the garbage collections caused by failed spawns do not
 // request huge pages.
 func TestMemoryAfterGC(t *testing.T) {
+	needs.Time(t)
 	const failures = 3000
 	f := start(t, withBinary(t))
 	for n := range failures {

@@ -174,6 +174,7 @@ func TestSignals(t *testing.T) {
 // TestSignalBeforeExec checks that a signal requested before execve is delivered to the
 // command.
 func TestSignalBeforeExec(t *testing.T) {
+	needs.Time(t)
 	saturateCPUs(t)
 	f := start(t)
 	for i := range 20 {

@@ -8,10 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/shim/client"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // TestCollectsAtProcessLimit makes a shim collect garbage while it cannot create a thread.
 func TestCollectsAtProcessLimit(t *testing.T) {
+	needs.Time(t)
 	f := startAtProcessLimit(t)
 	const failures = 10_000 // enough for several collections
 	for n := range failures {

@@ -598,6 +598,7 @@ func TestDisk(t *testing.T) {
 // A second OOM victim also kills the other processes. A process that starts after such a kill
 // and exits normally is not recorded as a victim.
 func TestRepeatedOOMKills(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	requireCgroups(t, "memory")
 	middle := shellProcess("middle", `while [ ! -e go ]; do sleep 0.01; done; rm go; `+load.ShellMemoryHog)
@@ -643,6 +644,7 @@ func TestRepeatedOOMKills(t *testing.T) {
 // A run is not started while the previous run's leaf is being killed, because it would be
 // killed too.
 func TestCgroupsOnRestart(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews)
 	requireCgroups(t)
 	a := shellProcess("a", `trap '' TERM; setsid sleep 1000 & echo $DEWAR_RUN > up; while :; do sleep 1000; done`)

@@ -215,6 +215,7 @@ func TestEvidenceSkippedAtDeadline(t *testing.T) {
 // If many runs are killed at once, evidence is collected from some and recorded as missing for
 // the rest.
 func TestEvidenceForManyRuns(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	var all []task.Process
 	for i := range 12 {
@@ -251,6 +252,7 @@ func TestEvidenceDoesNotDelayLeftovers(t *testing.T) {
 // If a run exits between its stop timeout and the kill, the kill still reaches its daemons. The
 // many processes prolong the collection of evidence, during which the run exits.
 func TestExitDuringEvidenceLeavesNoDaemon(t *testing.T) {
+	needs.Time(t)
 	f := newFixture(t, taskOf(unstoppableProcess("a", `trap '' TERM
 setsid sh -c 'for i in $(seq 200); do sleep 1000 & done; touch up; wait' &
 shopt -s nullglob

@@ -142,6 +142,7 @@ func TestCheckFailsTask(t *testing.T) {
 }
 
 func TestCheckRestarts(t *testing.T) {
+	needs.Time(t)
 	c := task.DefaultCheck()
 	c.Name, c.Action, c.Shell = "live", task.Restart, "test ! -e sick$DEWAR_RUN"
 	c.Interval, c.Timeout, c.InitialInterval, c.MaxConsecutiveFailures = 100e6, task.Duration(20*time.Second), 0, 2

@@ -15,6 +15,7 @@ import (
 )
 
 func TestIsolationSetupFails(t *testing.T) {
+	needs.Time(t)
 	for name, c := range map[string]struct {
 		isolation func(*task.Isolation)
 		env, want string
@@ -64,6 +65,7 @@ func fakeContainerBinary(t *testing.T, script string) (env string) {
 // If dewar-container exits for any reason before setup is complete, the run has failed to
 // start.
 func TestIsolationHelperExitsEarly(t *testing.T) {
+	needs.Time(t)
 	const nothing = "web/0 FAILED -1 0 set up the isolation of web/0: dewar-container exited before the setup was complete"
 	for name, c := range map[string]struct{ script, want string }{
 		"exit 0":           {shell + "exit 0", nothing},

@@ -50,6 +50,7 @@ func TestNotifyAfterSupervisorDeath(t *testing.T) {
 
 // A server that is killed for hanging is reported once, however often it is restarted.
 func TestHungServerIsNotifiedOnce(t *testing.T) {
+	needs.Time(t)
 	t.Parallel()
 	targets := newFakeTargets(t)
 	check := targets.check("live")

@@ -203,6 +203,7 @@ func (f *fixture) checkReasons(process string, words ...string) {
 // If an OOM kill must kill the whole task, the victim may also be a child. No process escapes
 // by forking, regardless of its session.
 func TestOOMKillOfWholeTask(t *testing.T) {
+	needs.Time(t)
 	needs.Repeat(t, needs.InViews|needs.InV2Guest)
 	requireCgroups(t, "memory")
 	a := shellProcess("a", survivingParentScript)

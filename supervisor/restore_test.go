@@ -12,10 +12,12 @@ import (
 	"github.com/dewarhq/dewar/supervisor/journal"
 	"github.com/dewarhq/dewar/supervisor/machine"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // Files corrupted while the task runs are fully restored when it finishes.
 func TestDamagedFilesAreRestored(t *testing.T) {
+	needs.Time(t)
 	remove := func(path string) {
 		if err := os.Remove(path); err != nil {
 			t.Error(err)

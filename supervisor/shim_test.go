@@ -62,6 +62,7 @@ func (f *fixture) waitBound(times int) {
 // If the shim is killed, its runs' processes are killed before the runs are recorded as lost.
 // They are then restarted without counting a failure.
 func TestShimDies(t *testing.T) {
+	needs.Time(t)
 	for name, locks := range map[string]func(task.Dir) []string{
 		"alone":                 func(d task.Dir) []string { return []string{d.ShimLock()} },
 		"after the supervisor":  func(d task.Dir) []string { return []string{d.Lock(), d.ShimLock()} },

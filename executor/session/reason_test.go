@@ -7,10 +7,12 @@ import (
 	mesos "github.com/mesos/mesos-go/api/v1/lib"
 
 	"github.com/dewarhq/dewar/task/health"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // A check whose output differs in every probe causes few updates, and delays no other change.
 func TestChangingCheckOutput(t *testing.T) {
+	needs.Time(t)
 	f := newFixture()
 	f.play("started,subscribed,launch t1,task-read grace=30s")
 	failedProbe := func(process string) health.Problem {

@@ -19,6 +19,7 @@ import (
 	"github.com/dewarhq/dewar/healthcheck/judge"
 	"github.com/dewarhq/dewar/healthcheck/socket"
 	"github.com/dewarhq/dewar/task"
+	"github.com/dewarhq/dewar/test/support/needs"
 	"github.com/dewarhq/dewar/test/support/ports"
 )
 
@@ -79,6 +80,7 @@ func fullBacklogPort(t testing.TB) (port int) {
 
 // If one address of localhost accepts no connection, the other is still tried.
 func TestFallbackToOtherFamily(t *testing.T) {
+	needs.Time(t)
 	port := fullBacklogPort(t)
 	reachable, err := net.Listen("tcp6", fmt.Sprintf("[::1]:%d", port))
 	if err != nil {

@@ -161,6 +161,7 @@ func drip(c net.Conn, text string) {
 
 // There is one deadline for the whole attempt, however often a byte arrives.
 func TestSlowLoris(t *testing.T) {
+	needs.Time(t)
 	headers := serve(t, func(c net.Conn) { drip(c, "HTTP/1.1 200 OK\r\n"+strings.Repeat("X: y\r\n", 500)) })
 	expectTimeout(t, httpCheck(headers), healthcheck.Headers)
 	body := serve(t, func(c net.Conn) {

@@ -74,6 +74,7 @@ func requireWaiting(t *testing.T, s *Store, reason string) {
 }
 
 func TestListFoundsOneCluster(t *testing.T) {
+	needs.Time(t)
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
 			runVirtual(t, func(t *testing.T, v *virtualNet) {
@@ -201,6 +202,7 @@ func (v *virtualNet) requireSuperseded(s *Store, c Config, others ...*Store) {
 }
 
 func TestEmptiedFounderStops(t *testing.T) {
+	needs.Time(t)
 	for _, multiplier := range []int{1, maxRaftMultiplier} {
 		for _, call := range []string{"heartbeat", "vote request"} {
 			t.Run(fmt.Sprintf("%s with multiplier %d", call, multiplier), func(t *testing.T) {

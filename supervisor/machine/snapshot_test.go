@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"reflect"
 	"testing"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestSnapshotOfLargeTask(t *testing.T) {
+	needs.Time(t)
 	def := wideTask(2000, 0)
 	_, m := runToCompletion(t, def)
 	for i := range m.procs {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"pgregory.net/rapid"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func schemaOf(t interface{ Fatal(...any) }) map[string]any {
@@ -164,6 +166,7 @@ func (m *mutator) object(t *rapid.T, s *jsonschema.Schema) string {
 // The schema accepts whatever the decoder accepts, and the decoder rejects whatever the schema
 // rejects. What the schema accepts is well-formed for the decoder.
 func TestSchemaAndDecoderAgree(t *testing.T) {
+	needs.Time(t)
 	schema := compileSchema(t)
 	m := &mutator{fitting: make(map[*jsonschema.Schema][]string)}
 	documents := rapid.Custom(func(t *rapid.T) string {

@@ -33,7 +33,6 @@ func listeners(t *testing.T) graph {
 // the next shim repeats them without counting a failure.
 func TestKillShim(t *testing.T) {
 	needs.Repeat(t, needs.InViews|needs.InOtherGuests)
-	needs.Smoke(t)
 	want := soak.Times(t, scaleForGuest(10))
 	soak.Record(t, "SIGKILL to the shim at a random moment", want, "runs LOST after their processes exited, repeated without overlap")
 	rng := soak.NewRand(t)

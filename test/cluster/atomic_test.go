@@ -48,6 +48,7 @@ func (f fixture) runUndoCommands(output string) {
 }
 
 func TestAtomicUndoesFailedRelease(t *testing.T) {
+	needs.Smoke(t)
 	run(t, cluster.Config{}, func(f fixture) {
 		proxy := versioned("proxy", 1, "v1", "")
 		f.expect(0, "job run "+f.appFile(proxy, versioned("web", 2, "v1", "canary: 1"), versioned("api", 2, "v1", ""),

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 func TestLostHostAndLeader(t *testing.T) {
+	needs.Smoke(t)
 	Run(t, Config{Nodes: 3}, func(t *testing.T, c *Cluster) {
 		const job = "www/prod/web"
 		c.Dewar("job", "create", "--wait", c.JobFile("web", "instances: 2, "+Service("ready=20s")))

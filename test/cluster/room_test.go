@@ -36,6 +36,7 @@ func denyInventory(f fixture) {
 }
 
 func TestUpdateWithoutRoomStopsNothing(t *testing.T) {
+	needs.Smoke(t)
 	small, large := checked(shortTimeout, "1", "v1"), checked(shortTimeout, "3", "v2")
 	withPort := func(job string) string { return strings.Replace(job, "task: {", "task: {ports: {db: 5000}, ", 1) }
 	otherFramework := func(f fixture) {

@@ -39,6 +39,7 @@ const (
 // TestSimulation runs generated histories with fixed seeds. A seed does not fix the order of goroutines,
 // so a violation may not appear in every run.
 func TestSimulation(t *testing.T) {
+	needs.Smoke(t)
 	count := soak.Times(t, fullHistories)
 	switch {
 	case needs.Short():

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/dewarhq/dewar/supervisor/network"
+	"github.com/dewarhq/dewar/test/support/needs"
 )
 
 // CheckAll executes this binary for the network probe, which must not run the tests again.
@@ -79,6 +80,7 @@ func TestFacts(t *testing.T) {
 // TestCheckAll checks the current host: every fact must have a unique name and a one-line
 // description.
 func TestCheckAll(t *testing.T) {
+	needs.Time(t)
 	dir := t.TempDir()
 	facts := CheckAll(t.Context(), Options{Root: dir + "/tasks", Programs: Programs{Err: errors.New("dewar-shim not found in /nowhere")}, Version: "v1"})
 	seen := map[string]bool{}
